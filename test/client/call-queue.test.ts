@@ -169,13 +169,15 @@ t.test(
 t.test('a full queue keeps the totals of the records that it drops', async (t) => {
   const sent = new Map<string, any[]>();
   let isUp = false;
-  const post = async (_path: string, { body }: { body?: string }): Promise<any> => {
+  const call = async ({ body }: any): Promise<any> => {
     const { batchId, records } = JSON.parse(body!);
     // The first batch is counted although its response is lost.
     if ((isUp || sent.size === 0) && !sent.has(batchId)) sent.set(batchId, records);
-    return isUp ? { isAway: false, status: 200, body: { refused: 0 } } : { isAway: true };
+    return isUp
+      ? { isAway: false, isOk: true, status: 200, body: { refused: 0 } }
+      : { isAway: true };
   };
-  const parts = { calls: { post }, clock: systemClock, random: systemRandom, spool: undefined };
+  const parts = { calls: { call }, clock: systemClock, random: systemRandom, spool: undefined };
   const queue = new CallQueue({ ...parts, bytesMax: 20_000, onEvent: () => t.fail('a loss') });
   t.teardown(() => queue.close());
   const ids = new NumberedIds(systemRandom);
@@ -203,8 +205,13 @@ t.test('a full queue keeps the totals of the records that it drops', async (t) =
 
 t.test('each dropped batch causes an event', async (t) => {
   // Like release 1.4, it reports only a number.
-  const post = async (): Promise<any> => ({ isAway: false, status: 200, body: { refused: 1 } });
-  const parts = { calls: { post }, clock: systemClock, random: systemRandom, spool: undefined };
+  const call = async (): Promise<any> => ({
+    isAway: false,
+    isOk: true,
+    status: 200,
+    body: { refused: 1 },
+  });
+  const parts = { calls: { call }, clock: systemClock, random: systemRandom, spool: undefined };
   for (const [reason, atMs, bytesMax] of [
     ['invalid', Date.now(), 20_000],
     ['too old', Date.now() - 8 * 86_400_000, 20_000],

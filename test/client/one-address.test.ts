@@ -37,7 +37,8 @@ async function start(t: Test, reply: (connection: number) => Reply) {
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const clock = { ...systemClock, monotonicMs: () => 0 };
   const calls = new ServerCalls({ url, token: 'secret' }, clock);
-  const open = () => calls.post('/open', { withinMs: 30_000, isValidBody: () => true });
+  const open = () =>
+    calls.call({ method: 'POST', url: '/open' }, { withinMs: 30_000, isValidBody: () => true });
   await Promise.all(Array.from({ length: POOL }, open));
   const requests = new AdmissionRequests(calls, clock);
   const attempt = async (): Promise<boolean> => (await requests.send('{}', 30_000)).result.admitted;

@@ -1,5 +1,7 @@
 /** Sample agent identities: workloads that call models, a personal agent, and one revocation. */
+
 import { GATEWAY_AUDIENCE } from '#apps/gateway/admission/credentials.js';
+import { operation } from '#client/api/operations.js';
 import {
   CLUSTER,
   CLUSTER_KEYS,
@@ -40,20 +42,18 @@ ${[...AGENTS, RUNAWAY_AGENT, YOUR_AGENT].map(workloadEntry).join('')}personal:
   async seed(demo) {
     const body = { agent: PERSONAL_AGENT };
     const [device] = demo.deviceCredentials;
-    const issued = await demo.call<{ access_token: string }>(
-      'POST',
-      '/api/v1/agent-credentials',
-      body,
-      device,
+    const issued = await demo.call(operation('POST /api/v1/agent-credentials', { body }), device);
+    const { token } = await demo.call(
+      operation('POST /api/v1/tokens/explain', { body: { token: issued.access_token } }),
     );
-    const { token } = await demo.call<{ token: { jti: string } }>(
-      'POST',
-      '/api/v1/tokens/explain',
-      { token: issued.access_token },
+    await demo.call(
+      operation('PUT /api/v1/revocations/{jti}', {
+        path: { jti: token?.jti ?? '' },
+        body: {
+          reason: 'Pasted into a public issue',
+        },
+      }),
     );
-    await demo.call('PUT', `/api/v1/revocations/${token.jti}`, {
-      reason: 'Pasted into a public issue',
-    });
     await startAgentTraffic(demo);
   },
 };

@@ -1,14 +1,15 @@
 /** Demo sample: 200 API keys. Two of them call a model, each with a limit of its own. */
+import { operation } from '#client/api/operations.js';
 import { DAY_SECONDS } from '#runtime/time/units.js';
 import { inBatches, type Sample } from './demo.js';
 import { completeCall } from './demo-gateway.js';
-import { EMPLOYEE, USERS } from './people.js';
+import { EMPLOYEE, userAt } from './people.js';
 import { USD } from './spending.js';
 import { CONTRACTORS } from './teams.js';
 
 const KEYS = [
-  { user: USERS[EMPLOYEE], name: 'nightly-report', limit: 50 * USD },
-  { user: USERS[6], name: 'ticket-summaries', limit: 20 * USD },
+  { user: userAt(EMPLOYEE), name: 'nightly-report', limit: 50 * USD },
+  { user: userAt(6), name: 'ticket-summaries', limit: 20 * USD },
 ];
 
 const PURPOSES = ['notebook', 'evaluation-harness', 'quarterly_revenue_reconciliation_pipeline'];
@@ -27,9 +28,9 @@ export const apiKeySample: Sample = {
   },
   async seed(demo) {
     for (const body of KEYS) {
-      const { key } = await demo.call<{ key: string }>('POST', '/api/v1/api-keys', body);
+      const { key } = await demo.call(operation('POST /api/v1/api-keys', { body }));
       await completeCall(demo, key, { max_tokens: Math.round(2_000 + 2_000 * demo.random()) });
     }
-    await inBatches(IDLE_KEYS, (body) => demo.call('POST', '/api/v1/api-keys', body));
+    await inBatches(IDLE_KEYS, (body) => demo.call(operation('POST /api/v1/api-keys', { body })));
   },
 };

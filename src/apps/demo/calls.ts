@@ -1,4 +1,5 @@
 /** Sample calls: a month of spend, and the sessions of the last two days call by call. */
+import { operation } from '#client/api/operations.js';
 import { CALL_RECORDS_MAX, type CallRecord } from '#client/calls/call-record.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { DAY_MS, MINUTE_MS } from '#runtime/time/units.js';
@@ -106,6 +107,6 @@ export async function seedCalls(
       batchId: `sample-${first}`,
       records: records.slice(first, first + CALL_RECORDS_MAX),
     };
-    await demo.call('POST', '/api/v1/calls', batch, token);
+    await demo.call(operation('POST /api/v1/calls', { body: batch }), token);
   }
 }

@@ -1,4 +1,5 @@
 /** A sample policy, with allowed, denied and pending decisions. */
+import { operation } from '#client/api/operations.js';
 import type { Demo, Sample } from './demo.js';
 import { AGENTS, RUNAWAY_AGENT } from './spending.js';
 
@@ -48,7 +49,12 @@ const NOTABLE = [
   ],
 ] as const;
 
-async function decide(demo: Demo, agent: string, tool: string, context: object): Promise<void> {
+async function decide(
+  demo: Demo,
+  agent: string,
+  tool: string,
+  context: Record<string, unknown>,
+): Promise<void> {
   const { token, kills } = demo.pick(demo.gateways);
   if (kills.find('agent', agent) !== undefined) return;
   const resource = { type: 'Tool', id: tool, attrs: { environment: 'production' } };
@@ -58,7 +64,7 @@ async function decide(demo: Demo, agent: string, tool: string, context: object):
     resource,
     context,
   };
-  await demo.call('POST', '/api/v1/decisions', request, token);
+  await demo.call(operation('POST /api/v1/decisions', { body: request }), token);
 }
 
 /** Two denials and three pending approvals, followed by routine calls. */

@@ -1,10 +1,12 @@
 /** Runs a real `halo-gateway` inside a demo, in front of the mock provider. */
+
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Budget } from '#apps/gateway/config/config.js';
 import { readGatewayConfig } from '#apps/gateway/config/config.js';
 import { Gateway } from '#apps/gateway/gateway.js';
 import { LIMITS } from '#apps/gateway/limits.js';
+import { operation } from '#client/api/operations.js';
 import { silentLog } from '#runtime/log/log.js';
 import { systemRandom } from '#runtime/random.js';
 import { systemClock } from '#runtime/time/clock.js';
@@ -29,7 +31,7 @@ export async function startDemoGateway(
   demo: Demo,
   { name, providerUrl, budget, models = [DEMO_MODEL], more }: DemoGatewaySettings,
 ): Promise<DemoGateway> {
-  const { token } = await demo.call<{ token: string }>('POST', '/api/v1/gateways', { name });
+  const { token } = await demo.call(operation('POST /api/v1/gateways', { body: { name } }));
   const directory = join(demo.directory, name);
   const config = {
     providers: [{ name: 'mock', dialect: 'openai', url: providerUrl }],

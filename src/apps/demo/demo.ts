@@ -1,6 +1,7 @@
 /**
  * The context in which samples create data and traffic: the public API, timers and shared results.
  */
+import type { ApiRequest } from '#client/api/operations.js';
 import type { KillList } from '#client/gateway.js';
 import { fromJson } from '#runtime/json.js';
 import { systemRandom, uuidV7 } from '#runtime/random.js';
@@ -66,10 +67,8 @@ export class Demo {
    * Sends a request, by default with the admin token. Throws unless it succeeds. A 503 is retried,
    * because a busy laptop can take longer for a request than an authentication stays valid.
    */
-  async call<Body = unknown>(
-    method: string,
-    path: string,
-    body?: object,
+  async call<Body>(
+    { method, url, body }: ApiRequest<Body>,
     token = this.tokens.admin,
   ): Promise<Body> {
     const headers = {
@@ -78,7 +77,7 @@ export class Demo {
       'idempotency-key': uuidV7(systemRandom, systemClock.wallMs()),
     };
     const sent = { method, headers, ...(body && { body: JSON.stringify(body) }) };
-    return this.send(`${method} ${path}`, () => fetch(this.url + path, sent));
+    return this.send(`${method} ${url}`, () => fetch(this.url + url, sent));
   }
 
   /** Returns the body of the successful response, with the retries of `call`. */

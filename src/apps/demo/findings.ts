@@ -2,7 +2,9 @@
  * Demo sample: a leaked secret. A tool prints a made-up token, which the gateway notices in the
  * agent's next model call.
  */
+
 import { hash } from 'node:crypto';
+import { operation } from '#client/api/operations.js';
 import type { Sample } from './demo.js';
 import { completeCall } from './demo-gateway.js';
 import { laptopOf } from './people.js';
@@ -19,10 +21,8 @@ const MESSAGES = [
 
 export const findingSample: Sample = {
   async seed(demo) {
-    const issued = await demo.call<{ access_token: string }>(
-      'POST',
-      '/api/v1/agent-credentials',
-      { agent: 'claude-code' },
+    const issued = await demo.call(
+      operation('POST /api/v1/agent-credentials', { body: { agent: 'claude-code' } }),
       laptopOf(demo, USER),
     );
     await completeCall(demo, issued.access_token, { messages: MESSAGES });

@@ -1,9 +1,11 @@
 /** Sample posture: rules, a signed release in a local registry, and devices that report. */
+
 import { generateKeyPairSync } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { signPointer } from '#actors/fleet/pointer/jws.js';
+import { operation, type ResponseOf } from '#client/api/operations.js';
 import { publicKeyOf } from '#command-line/files/signing-key.js';
 import { packageVersion } from '#command-line/program/version.js';
 import { systemClock } from '#runtime/time/clock.js';
@@ -14,7 +16,7 @@ const DIGESTS = { current: 'sha256:9f2c41d7', previous: 'sha256:5be80a13', old: 
 const REPORT_EVERY_MS = 5 * 60_000;
 
 /** Device 12, the demo employee's laptop, fails the encryption rule. Device 7 is outdated. */
-function factsOf(index: number): object {
+function factsOf(index: number): Record<string, unknown> {
   const age = index % 23 === 7 ? 2 : index % 4 === 1 ? 1 : 0;
   return {
     halodVersion: index === 7 ? '1.2.0' : packageVersion(),
@@ -32,14 +34,17 @@ async function startRegistry(jws: string): Promise<string> {
 }
 
 /** Sends a fleet report as the device with this credential. */
-export function report<Body>(
+export function report(
   demo: Demo,
   credential: string,
   kind: string,
-  data: object,
-): Promise<Body> {
+  data: Record<string, unknown>,
+): Promise<ResponseOf<'POST /api/v1/fleet/reports'>> {
   const at = new Date(systemClock.wallMs()).toISOString();
-  return demo.call('POST', '/api/v1/fleet/reports', { kind, at, data }, credential);
+  return demo.call(
+    operation('POST /api/v1/fleet/reports', { body: { kind, at, data } }),
+    credential,
+  );
 }
 
 /** Most devices in use are compliant. Idle devices report no posture. */

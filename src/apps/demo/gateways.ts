@@ -1,9 +1,11 @@
 /** Three sample gateways: two real ones in front of a mock provider, and one that lags. */
+
 import { once } from 'node:events';
 import { WebSocket } from 'ws';
 import { SUBPROTOCOL } from '#actors/gateways/push/frames.js';
 import { STREAM_PATH } from '#actors/gateways/push/routes.js';
 import { openMockProvider } from '#apps/gateway/mock-provider.js';
+import { operation } from '#client/api/operations.js';
 import { fromJson } from '#runtime/json.js';
 import { systemClock } from '#runtime/time/clock.js';
 import type { Demo, Sample } from './demo.js';
@@ -32,7 +34,7 @@ const GATEWAYS = [
 ] as const;
 
 async function createGateway(demo: Demo, name: string): Promise<string> {
-  return (await demo.call<{ token: string }>('POST', '/api/v1/gateways', { name })).token;
+  return (await demo.call(operation('POST /api/v1/gateways', { body: { name } }))).token;
 }
 
 /**
@@ -69,8 +71,13 @@ export const gatewaySample: Sample = {
       demo.gateways.push(await startDemoGateway(demo, settings));
     }
     await connectSlowGateway(demo, await createGateway(demo, 'ci-runners'));
-    await demo.call('PUT', `/api/v1/kill-list/model/${RETIRED_MODEL}`, {
-      reason: 'Retired by the provider.',
-    });
+    await demo.call(
+      operation('PUT /api/v1/kill-list/{kind}/{id}', {
+        path: { kind: 'model', id: RETIRED_MODEL },
+        body: {
+          reason: 'Retired by the provider.',
+        },
+      }),
+    );
   },
 };

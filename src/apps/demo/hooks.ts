@@ -2,10 +2,12 @@
  * Demo sample: a Claude Code session under the starter policy. Its `terraform apply` waits for
  * approval.
  */
+
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readHookPolicies, readHookSchema } from '#apps/halo/init/starter-policy.js';
 import { bodyOf } from '#apps/halod/hook/event.js';
+import { operation } from '#client/api/operations.js';
 import { shellWord } from '#command-line/program/shell-word.js';
 import { systemClock } from '#runtime/time/clock.js';
 import type { Demo, Sample } from './demo.js';
@@ -42,8 +44,8 @@ export async function callHook(
     environment: {},
     gatewayServers: [],
   } as const;
-  const body = await bodyOf(eventOf(command, session), source);
-  await demo.call('POST', '/api/v1/hooks/calls', body, credential);
+  const { sender: _, ...body } = await bodyOf(eventOf(command, session), source);
+  await demo.call(operation('POST /api/v1/hooks/calls', { body }), credential);
 }
 
 /**
@@ -68,7 +70,10 @@ export const hookSample: Sample = {
     const credential = laptopOf(demo, EMPLOYEE);
     for (const command of COMMANDS) await callHook(demo, credential, command);
     type Known = { device: { id: string; user: string } };
-    const { device } = await demo.call<Known>('GET', '/api/v1/auth/device', undefined, credential);
+    const { device } = await demo.call<Known>(
+      { method: 'GET', url: '/api/v1/auth/device' },
+      credential,
+    );
     const identity = { ...device, url: demo.url, credential, rotatedAtMs: systemClock.wallMs() };
     mkdirSync(join(demo.directory, STATE), { mode: 0o700 });
     writeFileSync(join(demo.directory, STATE, 'device.json'), JSON.stringify(identity));

@@ -1,7 +1,9 @@
 /** Sample mandates: one partly used, one unused and one revoked. */
+
 import { generateKeyPairSync } from 'node:crypto';
 import { signMandate } from '#actors/decisions/mandates/jws.js';
 import { newMandateId } from '#actors/decisions/mandates/signing.js';
+import { operation } from '#client/api/operations.js';
 import { publicKeyOf } from '#command-line/files/signing-key.js';
 import { systemClock } from '#runtime/time/clock.js';
 import type { Demo, Sample } from './demo.js';
@@ -13,9 +15,8 @@ const KEY = publicKeyOf(privateKey);
 const LIFETIME_SECONDS = 24 * 3_600;
 
 async function sign(demo: Demo, agent: string, tool: string, uses: number, limit: number) {
-  const { audience } = await demo.call<{ audience: string }>(
-    'GET',
-    `/api/v1/mandate-signers/${KEY}`,
+  const { audience } = await demo.call(
+    operation('GET /api/v1/mandate-signers/{key}', { path: { key: KEY } }),
   );
   const nowMs = systemClock.wallMs();
   const iat = Math.floor(nowMs / 1000);
@@ -23,7 +24,9 @@ async function sign(demo: Demo, agent: string, tool: string, uses: number, limit
   const scope = { sub: `Agent::${agent}`, actions: ['tool:call'], resources: [`Tool::${tool}`] };
   const allowance = { uses, budget: { field: 'amountUsd', limit }, exp: iat + LIFETIME_SECONDS };
   const claims = { iss: SIGNER, aud: audience, jti, iat, ...scope, ...allowance };
-  await demo.call('POST', '/api/v1/mandates', { jws: await signMandate(claims, privateKey) });
+  await demo.call(
+    operation('POST /api/v1/mandates', { body: { jws: await signMandate(claims, privateKey) } }),
+  );
   return jti;
 }
 
@@ -39,12 +42,20 @@ export const mandateSample: Sample = {
         context: { amountUsd, summary: 'Pay an invoice that matches its purchase order' },
         mandate,
       };
-      await demo.call('POST', '/api/v1/decisions', request, demo.gateways[0]?.token);
+      await demo.call(
+        operation('POST /api/v1/decisions', { body: request }),
+        demo.gateways[0]?.token,
+      );
     }
     await sign(demo, 'support-triage', 'issue-credit', 20, 15_000);
     const revoked = await sign(demo, 'support-triage', 'issue-refund', 10, 8_000);
-    await demo.call('POST', `/api/v1/mandates/${revoked}/revoke`, {
-      reason: 'The recall has ended',
-    });
+    await demo.call(
+      operation('POST /api/v1/mandates/{id}/revoke', {
+        path: { id: revoked },
+        body: {
+          reason: 'The recall has ended',
+        },
+      }),
+    );
   },
 };

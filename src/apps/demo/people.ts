@@ -3,6 +3,7 @@
  * samples refer to a user by the index in `USERS`.
  */
 
+import { operation } from '#client/api/operations.js';
 import type { Demo, Sample } from './demo.js';
 
 const NAMES = `maya.chen omar.haddad priya.nair lucas.silva emma.larsen noah.okafor sofia.rossi
@@ -25,7 +26,7 @@ const ROLES = ['admin', 'approver', 'auditor', 'viewer'];
 /** The index of the user without a role who gets a sign-in link, and leads their team. */
 export const EMPLOYEE = ROLES.length;
 
-const userAt = (index: number): string => USERS.at(index) ?? '';
+export const userAt = (index: number): string => USERS.at(index) ?? '';
 
 export function teamOf(userIndex: number): string {
   return TEAMS[userIndex % TEAMS.length] ?? '';
@@ -49,7 +50,7 @@ export async function signInLink(
   user: string,
   groups: readonly string[],
 ): Promise<string> {
-  return (await demo.call<{ url: string }>('POST', '/api/v1/login-links', { user, groups })).url;
+  return (await demo.call(operation('POST /api/v1/login-links', { body: { user, groups } }))).url;
 }
 
 export function provision(
@@ -58,7 +59,10 @@ export function provision(
   body: object,
 ): Promise<{ id: string }> {
   const schemas = [`urn:ietf:params:scim:schemas:core:2.0:${type}`];
-  return demo.call('POST', `/scim/v2/${type}s`, { schemas, ...body }, demo.tokens.scim);
+  return demo.call(
+    { method: 'POST', url: `/scim/v2/${type}s`, body: { schemas, ...body } },
+    demo.tokens.scim,
+  );
 }
 
 function teamEntry(name: string, at: number): string {
@@ -96,14 +100,22 @@ export async function enroll(
   user: string,
   [model, platform]: readonly [string, string],
 ): Promise<Enrolled> {
-  const { token } = await demo.call<{ token: string }>('POST', '/api/v1/enrollment-tokens', {
-    user,
-  });
-  const enrolled = await demo.call<Enrolled>('POST', '/api/v1/enroll', {
-    token,
-    name: `${user.split('.')[0]}-${model}`,
-    platform,
-  });
+  const { token } = await demo.call(
+    operation('POST /api/v1/enrollment-tokens', {
+      body: {
+        user,
+      },
+    }),
+  );
+  const enrolled = await demo.call(
+    operation('POST /api/v1/enroll', {
+      body: {
+        token,
+        name: `${user.split('.')[0]}-${model}`,
+        platform,
+      },
+    }),
+  );
   demo.platforms.set(enrolled.credential, platform);
   return enrolled;
 }
@@ -118,17 +130,27 @@ export const deviceSample: Sample = {
     for (const user of USERS)
       all.push(...(await Promise.all(DEVICES.map((one) => enroll(demo, user, one)))));
     const [lost] = all.splice(50, 1);
-    await demo.call('POST', `/api/v1/devices/${lost?.device.id}/revoke`, {
-      reason: 'Lost at the airport.',
-    });
-    await demo.call('POST', `/api/v1/users/${userAt(-1)}/deprovision`, {
-      reason: 'Left the company.',
-    });
+    await demo.call(
+      operation('POST /api/v1/devices/{id}/revoke', {
+        path: { id: lost?.device.id ?? '' },
+        body: {
+          reason: 'Lost at the airport.',
+        },
+      }),
+    );
+    await demo.call(
+      operation('POST /api/v1/users/{user}/deprovision', {
+        path: { user: userAt(-1) },
+        body: {
+          reason: 'Left the company.',
+        },
+      }),
+    );
     const unrevoked = all.slice(0, -DEVICES.length).map(({ credential }) => credential);
     demo.deviceCredentials.push(...unrevoked.slice(0, 100));
     demo.idleCredentials.push(...unrevoked.slice(100));
     const authenticate = (credential: string): Promise<unknown> =>
-      demo.call('GET', '/api/v1/auth/device', undefined, credential);
+      demo.call({ method: 'GET', url: '/api/v1/auth/device' }, credential);
     for (const credential of demo.deviceCredentials) await authenticate(credential);
     demo.every(500, () => authenticate(demo.pick(demo.deviceCredentials)));
   },
@@ -155,10 +177,8 @@ export const accessSample: Sample = {
     for (const [index, kind, item, reason, verdict] of REQUESTS) {
       // Sent from the user's device, because the admin token cannot decide its own request.
       const credential = laptopOf(demo, index);
-      const { id } = await demo.call<{ id: string }>(
-        'POST',
-        '/api/v1/requests',
-        { kind, item, reason },
+      const { id } = await demo.call(
+        operation('POST /api/v1/requests', { body: { kind, item, reason } }),
         credential,
       );
       if (verdict === undefined) continue;
@@ -166,7 +186,9 @@ export const accessSample: Sample = {
         verdict === 'approve'
           ? 'Confirmed with the security team.'
           : 'Use the staging installation.';
-      await demo.call('POST', `/api/v1/requests/${id}/${verdict}`, { reason: why });
+      await demo.call(
+        operation(`POST /api/v1/requests/{id}/${verdict}`, { path: { id }, body: { reason: why } }),
+      );
     }
   },
 };

@@ -2,10 +2,12 @@
  * Demo samples: a rule on trial, and an exception to an enforced rule. The commands are evaluated,
  * never run.
  */
+
 import { EXCEPTION_KIND } from '#actors/requests/exception-kind.js';
+import { operation } from '#client/api/operations.js';
 import type { Sample } from './demo.js';
 import { callHook } from './hooks.js';
-import { laptopOf, USERS } from './people.js';
+import { laptopOf, userAt } from './people.js';
 
 const PROPOSED = `@id("approve-production")
 @approval("required")
@@ -47,7 +49,9 @@ export const exceptionSample: Sample = {
     const publish = (): Promise<void> =>
       callHook(demo, laptopOf(demo, EXEMPT_USER), 'npm publish', 'demo-release');
     await publish();
-    await demo.call('POST', '/api/v1/exceptions', { ...EXCEPTION, user: USERS[EXEMPT_USER] });
+    await demo.call(
+      operation('POST /api/v1/exceptions', { body: { ...EXCEPTION, user: userAt(EXEMPT_USER) } }),
+    );
     await publish();
   },
 };

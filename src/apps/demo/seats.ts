@@ -1,7 +1,7 @@
 /**
  * Demo sample: users with a Claude subscription, whose usage arrives as Claude Code's telemetry.
  */
-import { OTLP_PATH } from '#coding-agents/claude-code/usage-events.js';
+import { operation } from '#client/api/operations.js';
 import { systemRandom, uuidV7 } from '#runtime/random.js';
 import { systemClock } from '#runtime/time/clock.js';
 import type { Demo, Sample } from './demo.js';
@@ -40,10 +40,8 @@ export const seatSample: Sample = {
   policy: { 'seats.yaml': 'reportUsage: true\n' },
   async seed(demo) {
     for (const holder of SEAT_HOLDERS) {
-      const { token } = await demo.call<{ token: string }>(
-        'GET',
-        '/api/v1/seat-usage/token',
-        undefined,
+      const { token } = await demo.call(
+        operation('GET /api/v1/seat-usage/token'),
         laptopOf(demo, holder),
       );
       const nowMs = systemClock.wallMs();
@@ -52,7 +50,7 @@ export const seatSample: Sample = {
         logRecordOf(demo, session, nowMs - ago * CALL_EVERY_MS),
       );
       const body = { resourceLogs: [{ scopeLogs: [{ logRecords }] }] };
-      await demo.call('POST', `${OTLP_PATH}/v1/logs`, body, token);
+      await demo.call(operation('POST /api/v1/otlp/v1/logs', { body }), token);
     }
   },
 };

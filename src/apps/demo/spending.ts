@@ -1,4 +1,5 @@
 /** Sample budgets: a month of spend, in which one agent overspends, and users' live calls. */
+import { operation } from '#client/api/operations.js';
 import { systemRandom, uuidV7 } from '#runtime/random.js';
 import { MICROUSD_PER_DOLLAR } from '#runtime/text/dollars.js';
 import { systemClock } from '#runtime/time/clock.js';
@@ -6,7 +7,7 @@ import { DAY_MS } from '#runtime/time/units.js';
 import { type DaySpend, seedCalls } from './calls.js';
 import type { Demo, Sample } from './demo.js';
 import { completeCall } from './demo-gateway.js';
-import { laptopOf, teamOf, USERS } from './people.js';
+import { laptopOf, teamOf, USERS, userAt } from './people.js';
 
 export const RUNAWAY_AGENT = 'runaway-refactor';
 /** Agents with normal spending. */
@@ -39,9 +40,9 @@ function usageOf({ caller: { user, team, agent }, daysAgo, microusd: amount }: D
 
 function report(demo: Demo, token: string, records: readonly object[]): Promise<unknown> {
   return demo.call(
-    'POST',
-    '/api/v1/usage',
-    { batchId: uuidV7(systemRandom, systemClock.wallMs()), records },
+    operation('POST /api/v1/usage', {
+      body: { batchId: uuidV7(systemRandom, systemClock.wallMs()), records },
+    }),
     token,
   );
 }
@@ -90,20 +91,26 @@ export const spendingSample: Sample = {
     await seedCalls(demo, token, month);
     const items = [{ budget: AGENT_BUDGET, subject: 'code-review', amount: 25 * USD }];
     await demo.call(
-      'POST',
-      '/api/v1/holds',
-      { id: 'nightly-review', items, ttlSeconds: 86_400 },
+      operation('POST /api/v1/holds', {
+        body: { id: 'nightly-review', items, ttlSeconds: 86_400 },
+      }),
       token,
     );
-    await demo.call('PUT', `/api/v1/budgets/${USER_BUDGET}/limits/${USERS[5]}`, {
-      limit: 600 * USD,
-      reason: 'Runs the model evaluation.',
-    });
+    await demo.call(
+      operation('PUT /api/v1/budgets/{name}/limits/{subject}', {
+        path: { name: USER_BUDGET, subject: userAt(5) },
+        body: {
+          limit: 600 * USD,
+          reason: 'Runs the model evaluation.',
+        },
+      }),
+    );
     const more = { amount: 100 * USD, reason: 'Migrating the billing service.' };
     await demo.call(
-      'POST',
-      `/api/v1/me/budgets/${USER_BUDGET}/requests`,
-      more,
+      operation('POST /api/v1/me/budgets/{name}/requests', {
+        path: { name: USER_BUDGET },
+        body: more,
+      }),
       laptopOf(demo, REQUESTER),
     );
     demo.every(1_000, () => callAsUser(demo));

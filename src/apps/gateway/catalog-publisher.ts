@@ -5,10 +5,10 @@
  */
 
 import { hash } from 'node:crypto';
+import { type BodyOf, operation } from '#client/api/operations.js';
 import { CATALOG_LIMITS } from '#client/catalog.js';
 import type { GatewayProcess } from '#client/gateway.js';
-import type { ServerAccess } from '#client/transport/server-access.js';
-import { ServerCalls } from '#client/transport/server-calls.js';
+import type { CallResult, ServerCalls } from '#client/transport/server-calls.js';
 import { reachableUrl } from '#command-line/api/local-server.js';
 import { isSameModel } from '#policy/names/aliases.js';
 import type { Log } from '#runtime/log/log.js';
@@ -39,7 +39,6 @@ export interface Published {
 }
 
 export class CatalogPublisher {
-  private readonly calls: ServerCalls;
   private readonly stopping = new AbortController();
   private timer: Timer | undefined;
   /** What the last catalog was built from, to detect a change without building a new one. */
@@ -48,13 +47,11 @@ export class CatalogPublisher {
   private health = { text: '', dueMs: 0 };
 
   constructor(
-    access: ServerAccess,
+    private readonly calls: ServerCalls,
     private readonly source: Published,
     private readonly clock: Clock,
     private readonly log: Log,
-  ) {
-    this.calls = new ServerCalls(access, clock);
-  }
+  ) {}
 
   /** Publishes the catalog now, and then whenever it is due. Resolves after the first attempt. */
   async start(listenUrl: string): Promise<void> {
@@ -98,18 +95,16 @@ export class CatalogPublisher {
       });
     }
     const isInvalid = !result.isAway && [400, 413, 422].includes(result.status);
-    if (!result.isAway && isInvalid) {
+    if (result.isOk === false && isInvalid) {
       this.log.warn({ reason: result.body['detail'] }, 'Cannot publish the models.');
     }
     this.dueMs = clock.monotonicMs() + (isInvalid || result.status === 200 ? REFRESH_MS : RETRY_MS);
   }
 
-  private publish(publication: object): ReturnType<ServerCalls['call']> {
-    return this.calls.call('PUT', '/api/v1/catalog', {
-      body: JSON.stringify(publication),
+  private publish(body: BodyOf<'PUT /api/v1/catalog'>): Promise<CallResult> {
+    return this.calls.call(operation('PUT /api/v1/catalog', { body }), {
       headers: this.source.process?.headers() ?? {},
       withinMs: CALL_MS,
-      isValidBody: () => true,
       needsRoute: true,
       signal: this.stopping.signal,
     });
@@ -156,7 +151,6 @@ function publicationOf(source: Published, models: ModelTable, listenUrl: string)
 
 function catalogEntryOf(model: Model) {
   const { name, provider, candidates, maxInputTokens, providerTools, rates, priceSource } = model;
-  const { input, output, cacheRead } = rates ?? {};
   const { realName = name } = model;
   return {
     name,
@@ -166,12 +160,13 @@ function catalogEntryOf(model: Model) {
     dialect: provider.dialect,
     maxInputTokens,
     providerTools: providerTools.slice(0, CATALOG_LIMITS.tools),
-    price: rates && {
-      input,
-      output,
-      cacheRead,
-      source: priceSource,
-      estimatedFrom: model.estimatedFrom,
-    },
+    price: rates &&
+      priceSource && {
+        input: rates.input,
+        output: rates.output,
+        cacheRead: rates.cacheRead,
+        source: priceSource,
+        estimatedFrom: model.estimatedFrom,
+      },
   };
 }

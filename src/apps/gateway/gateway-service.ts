@@ -88,8 +88,8 @@ export class GatewayService implements Service {
           gateway.rejectedKeys = rejections;
         },
       ),
-      reportSettings(() => gateway.config, { url: serverUrls, token }, system),
-      reportStatus(gateway, { url: serverUrls, token }, clock),
+      reportSettings(() => gateway.config, gateway.calls, system),
+      reportStatus(gateway, clock),
       watchConfig(options.configFile, gateway, clock, log),
     ];
     const addresses = { url: this.url, metricsUrl: this.metrics?.url ?? '', ...egress };

@@ -15,6 +15,7 @@ import {
   type Releases,
   type UsageEvent,
 } from '#client/gateway.js';
+import { ServerCalls } from '#client/transport/server-calls.js';
 import type { RunningCalls } from '#client/usage/running-calls.js';
 import { whyUnreadable } from '#command-line/files/private-file.js';
 import type { ListenAddress } from '#command-line/options/option-values.js';
@@ -87,6 +88,8 @@ export class Gateway {
   readonly admission: Admission;
   readonly budgets: AdmissionClient;
   readonly process: GatewayProcess;
+  /** The background reporters share these, and so one token and one choice of a working server. */
+  readonly calls: ServerCalls;
   /** The daily price downloads, which begin only with `prices.start`. */
   readonly prices: PriceUpdates;
   releases: Releases | undefined;
@@ -116,7 +119,9 @@ export class Gateway {
     this.config = parts.config;
     this.prices = new PriceUpdates(parts.config, parts.usageDir, clock, log);
     this.modelState = new ModelState(clock);
-    this.findings = new FindingReports({ url: urls, token }, clock);
+    const calls = new ServerCalls({ url: urls, token }, clock);
+    this.calls = calls;
+    this.findings = new FindingReports(calls, clock);
     this.secrets = new SecretWatch(this.findings);
     this.budgets = openUsage(parts);
     const config = following(() => this.config);
@@ -127,7 +132,14 @@ export class Gateway {
       folder: parts.usageDir,
       limits: () => ({ outageMs: outageWindowMs(this.config), callMs: limits.callMs }),
     });
-    const admission = new Admission({ ...parts, client, config, urls, process: this.process });
+    const admission = new Admission({
+      ...parts,
+      client,
+      calls,
+      config,
+      urls,
+      process: this.process,
+    });
     const recorder = new CallRecorder({
       client,
       kills: admission.kills,
@@ -153,7 +165,7 @@ export class Gateway {
     this.recorder = recorder;
     this.buffers = new Buffers(limits);
     this.metrics = metrics;
-    this.publisher = new CatalogPublisher({ url: urls, token }, this, clock, log);
+    this.publisher = new CatalogPublisher(calls, this, clock, log);
     this.reload(parts.config);
   }
 
@@ -203,7 +215,7 @@ export class Gateway {
     }
     const shared = {
       releases: this.releases,
-      hooks: new HookWatch(reporter({ url: urls, token }, clock), admission.outage, clock),
+      hooks: new HookWatch(reporter(this.calls), admission.outage, clock),
       config,
       admission,
       recorder: this.recorder,

@@ -2,8 +2,7 @@
  * Reports to the server how current the gateway's prices are, and which features it has rejected.
  * The report is sent when it changes, and again before the server would drop it.
  */
-import type { ServerAccess } from '#client/transport/server-access.js';
-import { ServerCalls } from '#client/transport/server-calls.js';
+import { type BodyOf, operation } from '#client/api/operations.js';
 import { type Clock, repeat, type Timer } from '#runtime/time/clock.js';
 import type { Gateway } from './gateway.js';
 
@@ -14,18 +13,18 @@ const REFRESH_MS = 5 * 60_000;
 /** The pause after a failure. An older server lacks the route until it is upgraded. */
 const RETRY_MS = 30_000;
 const CALL_MS = 5_000;
+const OPERATION = 'PUT /api/v1/catalog/status';
 
-export function reportStatus(gateway: Gateway, access: ServerAccess, clock: Clock): Timer {
-  const calls = new ServerCalls(access, clock);
+type Status = BodyOf<typeof OPERATION>;
+
+export function reportStatus(gateway: Gateway, clock: Clock): Timer {
   const stopping = new AbortController();
   let last = '';
   let dueMs = 0;
-  const send = async (body: string): Promise<number> => {
-    const { status } = await calls.call('PUT', '/api/v1/catalog/status', {
-      body,
+  const send = async (body: Status): Promise<number> => {
+    const { status } = await gateway.calls.call(operation(OPERATION, { body }), {
       headers: gateway.process.headers(),
       withinMs: CALL_MS,
-      isValidBody: () => true,
       needsRoute: true,
       signal: stopping.signal,
     });
@@ -33,14 +32,14 @@ export function reportStatus(gateway: Gateway, access: ServerAccess, clock: Cloc
   };
   const timer = repeat(clock, CHECK_MS, async () => {
     const report = statusOf(gateway, clock.wallMs());
-    const body = JSON.stringify(report);
-    if (body === last && clock.monotonicMs() < dueMs) return;
-    last = body;
-    let status = await send(body);
+    const text = JSON.stringify(report);
+    if (text === last && clock.monotonicMs() < dueMs) return;
+    last = text;
+    let status = await send(report);
     // During a rolling upgrade, a server that is still on release 1.5 rejects `checkedAt`.
     if (status === 422 && report.prices?.checkedAt !== undefined) {
       const prices = { ...report.prices, checkedAt: undefined };
-      status = await send(JSON.stringify({ ...report, prices }));
+      status = await send({ ...report, prices });
     }
     dueMs = clock.monotonicMs() + (status === 200 ? REFRESH_MS : RETRY_MS);
   });
@@ -52,14 +51,17 @@ export function reportStatus(gateway: Gateway, access: ServerAccess, clock: Cloc
   };
 }
 
-function statusOf({ prices, config, modelState: { gaps } }: Gateway, nowMs: number) {
+function statusOf({ prices, config, modelState: { gaps } }: Gateway, nowMs: number): Status {
   const rejected = gaps.rejected.map(({ lastAtMs, ...feature }) => ({
-    lastAt: new Date(lastAtMs),
+    lastAt: new Date(lastAtMs).toISOString(),
     ...feature,
   }));
   if (prices.status === undefined) return { rejected };
   const { datedAtMs, checkedAtMs, ...status } = prices.status;
   const estimated = gaps.estimatedUnder(config.models.at(nowMs));
-  const checkedAt = checkedAtMs === undefined ? undefined : new Date(checkedAtMs);
-  return { prices: { datedAt: new Date(datedAtMs), checkedAt, estimated, ...status }, rejected };
+  const checkedAt = checkedAtMs === undefined ? undefined : new Date(checkedAtMs).toISOString();
+  return {
+    prices: { datedAt: new Date(datedAtMs).toISOString(), checkedAt, estimated, ...status },
+    rejected,
+  };
 }

@@ -12,12 +12,18 @@ import { systemRandom } from '../../runtime/random.js';
 import { backoffMs } from '../../runtime/time/backoff.js';
 import { delay, systemClock } from '../../runtime/time/clock.js';
 import { keepProcessAlive } from '../../runtime/time/keep-alive.js';
+import { operation } from '../api/operations.js';
 import { BudgetClient, type Budgets, type BudgetsOptions } from '../budgets/budget-client.js';
 import type { CallCounts, CallRecord } from '../calls/call-record.js';
 import { usualTurnMs } from '../repeats/attempts.js';
 import { attemptServers } from '../transport/attempts.js';
 import { ATTEMPT_MS_MIN } from '../transport/server-calls.js';
-import { AdmissionRequests, type Attempt, notAdmitted } from './admission-requests.js';
+import {
+  AdmissionRequests,
+  type Attempt,
+  notAdmitted,
+  type SentAdmission,
+} from './admission-requests.js';
 import type { Admission, AdmissionRequest, Identified } from './admission-types.js';
 import { planHold } from './hold-plan.js';
 
@@ -101,12 +107,15 @@ export class AdmissionClient extends BudgetClient implements Admissions {
   }
 
   async continueCall(ref: string, round: string): Promise<boolean> {
-    const outcome = await this.calls.post(`/api/v1/decisions/${encodeURIComponent(ref)}/continue`, {
-      body: JSON.stringify({ round }),
-      withinMs: ATTEMPT_TIMEOUT_MS,
-      isValidBody: ({ covered }) => typeof covered === 'boolean',
-    });
-    return !outcome.isAway && outcome.body['covered'] === true;
+    const input = { path: { ref }, body: { round } };
+    const outcome = await this.calls.call(
+      operation('POST /api/v1/decisions/{ref}/continue', input),
+      {
+        withinMs: ATTEMPT_TIMEOUT_MS,
+        isValidBody: ({ covered }) => typeof covered === 'boolean',
+      },
+    );
+    return outcome.isOk === true && outcome.body.covered;
   }
 
   /** Starts over once, with a new ID, if the caller's budgets changed during the admission. */
@@ -152,7 +161,7 @@ export class AdmissionClient extends BudgetClient implements Admissions {
   }
 
   /** Repeats the request without `NEWER_FIELDS` if the server does not know them. */
-  private async send(request: AdmissionRequest): Promise<Attempt> {
+  private async send(request: SentAdmission): Promise<Attempt> {
     const omitted = this.clock.monotonicMs() < this.omitsNewerUntilMs ? this.omitted : [];
     const first = await this.attempts(serialize(request, omitted));
     const unknown = fieldsToOmit(first);

@@ -4,12 +4,14 @@
  * server rejects a batch as invalid, its admissions are sent singly, so that a bad one cannot fail
  * the others.
  */
-import type { Clock } from '../../runtime/time/clock.js';
-import { unknownFieldsOf } from '../api/unknown-fields.js';
-import type { ServerCalls, ServerResult, Unavailable } from '../transport/server-calls.js';
-import type { Admission, NotAdmitted } from './admission-types.js';
 
-const PATH = '/api/v1/admissions';
+import type { Clock } from '../../runtime/time/clock.js';
+import { batchOperation } from '../api/serialized.js';
+import { unknownFieldsOf } from '../api/unknown-fields.js';
+import type { Rejected, ServerCalls, Unavailable } from '../transport/server-calls.js';
+import type { Admission, AdmissionRequest, NotAdmitted } from './admission-types.js';
+
+const OPERATION = 'POST /api/v1/admissions';
 export const ADMISSIONS_MAX = 100;
 /** Keeps a batch below the server's limit. A larger admission is sent alone. */
 const BATCH_LENGTH_MAX = 512 * 1024;
@@ -17,6 +19,10 @@ const BATCH_LENGTH_MAX = 512 * 1024;
 const DEADLINES_APART_MAX_MS = 250;
 /** One invalid admission can fail its whole batch with these statuses. */
 const BATCH_ERRORS = new Set([400, 413, 422]);
+
+export interface SentAdmission extends AdmissionRequest {
+  readonly id: string;
+}
 
 /** The result of one attempt. With `isInDoubt`, the server may have created the hold regardless. */
 export interface Attempt {
@@ -30,7 +36,7 @@ export interface Attempt {
 }
 
 interface Waiting {
-  /** The admission request, as JSON. */
+  /** A `SentAdmission`, as JSON. */
   readonly text: string;
   readonly withinMs: number;
   readonly resolve: (attempt: Attempt) => void;
@@ -74,16 +80,16 @@ export class AdmissionRequests {
   }
 
   private async post(batch: readonly Waiting[]): Promise<void> {
-    const outcome = await this.calls.attempt('POST', PATH, {
-      body: `{"admissions":[${batch.map(({ text }) => text).join()}]}`,
+    const texts = batch.map(({ text }) => text);
+    const outcome = await this.calls.attempt(batchOperation(OPERATION, 'admissions', texts, {}), {
       withinMs: Math.min(...batch.map(({ withinMs }) => withinMs)),
       isValidBody: ({ admissions }) =>
         Array.isArray(admissions) && admissions.length === batch.length,
       reportsOutage: ({ admissions }) => (admissions as Admission[]).some(isOutage),
       needsRoute: true,
     });
-    if (!outcome.isAway && outcome.status === 200) {
-      for (const [at, result] of (outcome.body['admissions'] as Admission[]).entries()) {
+    if (outcome.isOk) {
+      for (const [at, result] of (outcome.body.admissions as Admission[]).entries()) {
         const isInDoubt = !result.admitted && result.retryable;
         const isOverloaded = !result.admitted && result.code === 'overloaded';
         batch[at]?.resolve({ result, isInDoubt, isOverloaded, isReplicaDown: isOutage(result) });
@@ -103,11 +109,11 @@ function isOutage(result: Admission): boolean {
 /**
  * Turns the failure of a whole request into an admission's result. `isAway`: no server responded.
  */
-function failed(outcome: ServerResult | Unavailable): Attempt {
+function failed(outcome: Rejected | Unavailable): Attempt {
   if (outcome.isAway) {
     const result =
       outcome.status === 404
-        ? notAdmitted('server_outdated', `The server lacks ${PATH}. Upgrade it first.`, true)
+        ? notAdmitted('server_outdated', `The server lacks ${OPERATION}. Upgrade it first.`, true)
         : notAdmitted('unavailable', `No server responded (${outcome.reason}).`, true);
     const { isInDoubt, isOverloaded, isStoreFull, status } = outcome;
     return { result, isInDoubt, isOverloaded, isReplicaDown: status >= 502 && !isStoreFull };
@@ -117,7 +123,7 @@ function failed(outcome: ServerResult | Unavailable): Attempt {
   const why = field ? `${field.pointer} ${field.detail}` : String(detail ?? title);
   // The code of a request-level 401 concerns the gateway's token, not the caller's credential.
   const result = BATCH_ERRORS.has(outcome.status)
-    ? notAdmitted(String(code), why, false)
+    ? notAdmitted(code, why, false)
     : notAdmitted('gateway_rejected', `Halos rejected the gateway (${code}).`, false);
   return { result, isInDoubt: false, unknownFields: unknownFieldsOf(outcome.body) };
 }

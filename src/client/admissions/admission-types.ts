@@ -226,7 +226,12 @@ export interface NotAdmitted extends Partial<Identified> {
   readonly items?: readonly HoldItem[];
   readonly refusedBy?: readonly FullBudget[];
   /** With `posture_noncompliant` and `posture_unknown`. */
-  readonly reasons?: readonly { readonly detail: string; readonly hint?: string }[];
+  readonly reasons?: readonly {
+    readonly code?: string;
+    readonly fact?: string;
+    readonly detail: string;
+    readonly hint?: string;
+  }[];
 }
 
 export type Admission = Admitted | NotAdmitted;

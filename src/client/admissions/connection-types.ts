@@ -2,9 +2,7 @@
  * The request and the result of `POST /api/v1/admissions/connection`. With it, a gateway admits a
  * call to an MCP server with `auth: user`, and obtains the user's access token for that server.
  */
-import type { AdmissionRequest } from './admission-types.js';
-
-export const CONNECTION_PATH = '/api/v1/admissions/connection';
+import type { Admission, AdmissionRequest } from './admission-types.js';
 
 export const CONNECTION_STATUSES = [
   'connected',
@@ -55,3 +53,5 @@ export interface CallerConnection extends ConnectionAccess {
   /** The URL of the page at which the user connects. */
   readonly page: string;
 }
+
+export type ConnectionAdmission = Admission & { readonly connection?: CallerConnection };

@@ -19,7 +19,7 @@ import type { UsageCounts, UsageEvent } from '../usage/usage-events.js';
 import { UsageQueue } from '../usage/usage-queue.js';
 import { DiskSpool } from '../usage/usage-spool.js';
 import { type HoldOutcome, requestHold } from './budget-hold.js';
-import { HoldRequests } from './hold-requests.js';
+import { HoldRequests, type HoldResponse } from './hold-requests.js';
 import type { FullBudget, HoldItem, HoldRequest, Metering } from './hold-types.js';
 
 /** A hold takes milliseconds; this bounds how long the gateway's own caller waits. */
@@ -370,11 +370,14 @@ function resolveTimeoutMs(givenMs: number | undefined, defaultMs: number): numbe
   return Number.isNaN(ms) ? defaultMs : ms;
 }
 
-function parseHoldResponse({ status, body }: ServerResult): Omit<Hold, 'id' | 'items' | 'isAway'> {
-  if (status !== 200) return { allowed: false, problem: String(body['code']) };
+function parseHoldResponse({
+  isOk,
+  body,
+}: ServerResult<HoldResponse>): Omit<Hold, 'id' | 'items' | 'isAway'> {
+  if (!isOk) return { allowed: false, problem: body.code };
   const { allowed, expiresAt, refusedBy } = body;
   return {
-    allowed: allowed === true,
+    allowed,
     ...(typeof expiresAt === 'string' ? { expiresAt } : {}),
     ...(Array.isArray(refusedBy) ? { refusedBy: refusedBy as FullBudget[] } : {}),
   };

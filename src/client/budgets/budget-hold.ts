@@ -11,8 +11,8 @@ import { backoffMs } from '../../runtime/time/backoff.js';
 import type { Clock } from '../../runtime/time/clock.js';
 import { usualTurnMs } from '../repeats/attempts.js';
 import { attemptServers } from '../transport/attempts.js';
-import type { ServerResult, Unavailable } from '../transport/server-calls.js';
-import type { HoldRequests } from './hold-requests.js';
+import type { CallResult } from '../transport/server-calls.js';
+import type { HoldRequests, HoldResponse } from './hold-requests.js';
 import type { HoldRequest } from './hold-types.js';
 
 const BACKOFF = { backoffMinMs: 50, backoffMaxMs: Number.POSITIVE_INFINITY };
@@ -23,7 +23,7 @@ const BALANCED_ATTEMPTS = 6;
 
 /** `isInDoubt`: an attempt got no response, so it may have created the hold or may still do so. */
 export interface HoldOutcome {
-  readonly outcome: ServerResult | Unavailable;
+  readonly outcome: CallResult<HoldResponse>;
   readonly isInDoubt: boolean;
 }
 
@@ -65,6 +65,6 @@ export async function requestHold(
     isNextFree: (_count, hasFailed) => hasFailed,
   });
   // The ID belongs to a different hold, which must not be released.
-  const isOtherHold = !outcome.isAway && outcome.body['code'] === 'hold_mismatch';
+  const isOtherHold = outcome.isOk === false && outcome.body.code === 'hold_mismatch';
   return { outcome, isInDoubt: (isInDoubt || isRunning) && !isOtherHold };
 }

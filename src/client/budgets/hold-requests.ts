@@ -6,12 +6,17 @@
 
 import { fromJson } from '../../runtime/json.js';
 import type { Clock } from '../../runtime/time/clock.js';
+import type { ResponseOf } from '../api/operations.js';
+import { batchOperation, type SerializedRequest, serializedOperation } from '../api/serialized.js';
 import { unknownFieldsOf } from '../api/unknown-fields.js';
 import type {
+  Accepted,
   CallOptions,
+  CallResult,
+  Rejected,
   ServerCalls,
   ServerResult,
-  Unavailable,
+  Unchecked,
 } from '../transport/server-calls.js';
 
 /** The server's limit per batch. */
@@ -21,7 +26,8 @@ const BATCH_ERRORS = new Set([400, 404, 413, 422]);
 /** How long to stop batching after a 404 from an older server. */
 const UNBATCHED_MS = 60_000;
 
-type PostOptions = CallOptions & { readonly body: string };
+export type HoldResponse = ResponseOf<'POST /api/v1/holds'>;
+type BatchResponse = ResponseOf<'POST /api/v1/hold-batches'>;
 
 interface Waiting {
   /**
@@ -29,7 +35,7 @@ interface Waiting {
    */
   readonly hold: string;
   readonly withinMs: number;
-  readonly resolve: (outcome: ServerResult | Unavailable) => void;
+  readonly resolve: (outcome: CallResult<HoldResponse>) => void;
 }
 
 /** Like `ServerCalls`, never rejects. */
@@ -42,32 +48,40 @@ export class HoldRequests {
     private readonly clock: Clock,
   ) {}
 
-  sendBatched(hold: string, withinMs: number): Promise<ServerResult | Unavailable> {
+  sendBatched(hold: string, withinMs: number): Promise<CallResult<HoldResponse>> {
     return new Promise((resolve) => {
       this.waiting.push({ hold, withinMs, resolve });
       if (this.waiting.length === 1) this.clock.afterTurn(() => this.send());
     });
   }
 
-  sendSingle(hold: string, withinMs: number): Promise<ServerResult | Unavailable> {
-    return this.post('/api/v1/holds', { body: hold, withinMs, isValidBody: isHoldResult });
+  sendSingle(hold: string, withinMs: number): Promise<CallResult<HoldResponse>> {
+    return this.post(serializedOperation('POST /api/v1/holds', hold), {
+      withinMs,
+      isValidBody: isHoldResult,
+    });
   }
 
   /**
    * Posts holds. An older replica rejects `unit` or `metered`, so it gets them again without those.
    */
-  private async post(path: string, options: PostOptions): Promise<ServerResult | Unavailable> {
+  private async post<Response>(
+    request: SerializedRequest<Response>,
+    options: NoInfer<CallOptions<Response>>,
+  ): Promise<CallResult<Response>> {
     const endMs = this.clock.monotonicMs() + options.withinMs;
-    const outcome = await this.calls.attempt('POST', path, options);
-    if (outcome.isAway || !isFieldUnknown(outcome)) return outcome;
-    const body = JSON.stringify(fromJson(options.body), (key, value: unknown) =>
+    const outcome = await this.calls.attempt(request, options);
+    if (outcome.isOk !== false || !isFieldUnknown(outcome)) return outcome;
+    const body = JSON.stringify(fromJson(request.body), (key, value: unknown) =>
       key === 'unit' || key === 'metered' ? undefined : value,
     );
-    return this.calls.attempt('POST', path, {
-      ...options,
-      body,
-      withinMs: endMs - this.clock.monotonicMs(),
-    });
+    return this.calls.attempt<Response>(
+      { ...request, body },
+      {
+        ...options,
+        withinMs: endMs - this.clock.monotonicMs(),
+      },
+    );
   }
 
   private send(): void {
@@ -80,18 +94,19 @@ export class HoldRequests {
   private async sendEach(waiting: readonly Waiting[]): Promise<void> {
     const startMs = this.clock.monotonicMs();
     if (waiting.length > 1 && startMs >= this.unbatchedUntilMs) {
-      const body = `{"holds":[${waiting.map(({ hold }) => hold).join()}]}`;
+      const texts = waiting.map(({ hold }) => hold);
+      const request = batchOperation('POST /api/v1/hold-batches', 'holds', texts, {});
       const withinMs = Math.min(...waiting.map((one) => one.withinMs));
-      const isBatchResult = ({ holds }: ServerResult['body']): boolean =>
+      const isBatchResult = ({ holds }: Unchecked<BatchResponse>): boolean =>
         Array.isArray(holds) && holds.length === waiting.length && holds.every(isHoldResult);
-      const outcome = await this.post('/api/v1/hold-batches', {
-        body,
-        withinMs,
-        isValidBody: isBatchResult,
-      });
+      const outcome = await this.post(request, { withinMs, isValidBody: isBatchResult });
+      if (outcome.isOk) {
+        for (const [index, result] of splitBatchResponse(outcome).entries())
+          waiting[index]?.resolve(result);
+        return;
+      }
       if (appliesToEveryHold(outcome)) {
-        const result = outcome.isAway ? undefined : splitBatchResponse(outcome);
-        for (const [index, { resolve }] of waiting.entries()) resolve(result?.[index] ?? outcome);
+        for (const { resolve } of waiting) resolve(outcome);
         return;
       }
       if (outcome.status === 404) this.unbatchedUntilMs = startMs + UNBATCHED_MS;
@@ -104,26 +119,27 @@ export class HoldRequests {
 }
 
 /** Returns false if one hold may have failed the whole batch. The holds are then retried singly. */
-function appliesToEveryHold(outcome: ServerResult | Unavailable): boolean {
+function appliesToEveryHold(outcome: CallResult): boolean {
   return outcome.isAway ? outcome.isStoreFull !== true : !BATCH_ERRORS.has(outcome.status);
 }
 
 /** Whether the server is of version 0.1, which lacks these fields. */
-function isFieldUnknown({ body }: ServerResult): boolean {
+function isFieldUnknown({ body }: Rejected): boolean {
   return unknownFieldsOf(body).some((name) => name === 'unit' || name === 'metered');
 }
 
-function isHoldResult(result: ServerResult['body'] | null): boolean {
-  return typeof result?.['allowed'] === 'boolean';
+function isHoldResult(result: Unchecked<HoldResponse> | null): boolean {
+  return typeof result?.allowed === 'boolean';
 }
 
-/** Splits a batch response into single-hold responses. Undefined for an error response. */
-function splitBatchResponse({ status, body }: ServerResult): ServerResult[] | undefined {
-  const { holds } = body;
-  if (status !== 200 || !Array.isArray(holds)) return undefined;
-  return holds.map((result: ServerResult['body']) => {
-    const { problem } = result;
-    if (problem === undefined) return { isAway: false, status, body: result };
-    return { isAway: false, status: 422, body: { code: problem } };
-  });
+/** Splits a batch response into single-hold responses. */
+function splitBatchResponse({
+  status,
+  body,
+}: Accepted<BatchResponse>): ServerResult<HoldResponse>[] {
+  return body.holds.map((result) =>
+    result.problem === undefined
+      ? { isAway: false, isOk: true, status, body: result }
+      : { isAway: false, isOk: false, status: 422, body: { code: result.problem } },
+  );
 }

@@ -5,11 +5,14 @@
  * newer fields for such a server. An earlier gateway can adopt this one's spool files, so there the
  * newer fields are written on lines of their own, which that gateway ignores.
  */
+
 import { parseObject } from '../../runtime/json.js';
+import type { BodyOf } from '../api/operations.js';
+import type { CallRecord } from './call-record.js';
 
 export interface AddedFields {
   /** The field of a batch that makes an earlier server reject it, instead of skipping records. */
-  readonly flag: string;
+  readonly flag: keyof BodyOf<'POST /api/v1/calls'>;
   readonly names: readonly string[];
   /**
    * Finds the fields in a serialized record. Inside a JSON string the quotes are escaped, so only
@@ -20,7 +23,11 @@ export interface AddedFields {
   readonly lineStart: string;
 }
 
-function added(flag: string, lineStart: string, names: readonly string[]): AddedFields {
+function added(
+  flag: AddedFields['flag'],
+  lineStart: string,
+  names: readonly (keyof CallRecord)[],
+): AddedFields {
   return { flag, names, lineStart, pattern: new RegExp(`"(?:${names.join('|')})":`) };
 }
 

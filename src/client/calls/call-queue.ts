@@ -7,12 +7,14 @@
  * its older records into totals, and drops batches only if that is not enough.
  */
 
-import { fromJson, isRecord } from '../../runtime/json.js';
+import { fromJson } from '../../runtime/json.js';
 import type { Random } from '../../runtime/random.js';
 import type { Clock, Timer } from '../../runtime/time/clock.js';
 import { keepProcessAlive } from '../../runtime/time/keep-alive.js';
+import type { ResponseOf } from '../api/operations.js';
+import { batchOperation } from '../api/serialized.js';
 import { ReconnectPause } from '../kill-list/reconnect-pause.js';
-import type { ServerCalls } from '../transport/server-calls.js';
+import type { CallResult, ServerCalls, ServerResult } from '../transport/server-calls.js';
 import { AGE_MAX_MS, beganAtMs, bytesOf, PERMANENT_ERRORS } from '../usage/usage-batch.js';
 import type { UsageEvent } from '../usage/usage-events.js';
 import { ADDED_FIELDS, type AddedFields, withoutFields } from './added-fields.js';
@@ -25,6 +27,8 @@ const BYTES_MAX = 64 * 1024 * 1024;
 const RESPONSE_TIMEOUT_MS = 8_000;
 
 type Loss = Omit<Extract<UsageEvent, { type: 'unrecorded' }>, 'type'>;
+
+type Receipt = ResponseOf<'POST /api/v1/calls'>;
 
 export interface CallBatch {
   readonly id: string;
@@ -42,7 +46,7 @@ export interface CallSpool {
 }
 
 export interface CallQueueOptions {
-  readonly calls: Pick<ServerCalls, 'post'>;
+  readonly calls: Pick<ServerCalls, 'call'>;
   readonly clock: Clock;
   readonly random: Random;
   readonly spool: CallSpool | undefined;
@@ -124,9 +128,9 @@ export class CallQueue {
     const { signal } = this.closing;
     const outcome = await this.postKnownFields(batch);
     if (signal.aborted) return false;
-    if (!outcome.isAway && (outcome.status === 200 || PERMANENT_ERRORS.has(outcome.status))) {
+    if (!outcome.isAway && (outcome.isOk || PERMANENT_ERRORS.has(outcome.status))) {
       this.pause.ended(Infinity);
-      return this.finish(batch, outcome.body);
+      return this.finish(batch, outcome);
     }
     this.pause.ended(0);
     this.retry = clock.schedule(() => void this.run(), this.pause.nextMs());
@@ -137,7 +141,7 @@ export class CallQueue {
    * Posts a batch, and removes newer fields, newest first, for as long as the server rejects it. An
    * earlier release has then counted nothing of the batch.
    */
-  private async postKnownFields({ id, records }: CallBatch): ReturnType<ServerCalls['post']> {
+  private async postKnownFields({ id, records }: CallBatch): Promise<CallResult<Receipt>> {
     const added = ADDED_FIELDS.filter(({ pattern }) => records.some((one) => pattern.test(one)));
     for (let sent = records; ; ) {
       const outcome = await this.post(id, sent, added);
@@ -151,26 +155,27 @@ export class CallQueue {
     id: string,
     records: readonly string[],
     added: readonly AddedFields[],
-  ): ReturnType<ServerCalls['post']> {
-    const flags = added.map(({ flag }) => `"${flag}":true,`).join('');
-    return this.options.calls.post('/api/v1/calls', {
-      body: `{"batchId":"${id}",${flags}"records":[${records.join(',')}]}`,
-      withinMs: RESPONSE_TIMEOUT_MS,
-      isValidBody: ({ refused }) => typeof refused === 'number',
-      needsRoute: true,
-      signal: this.closing.signal,
-    });
+  ): Promise<CallResult<Receipt>> {
+    const flags = Object.fromEntries(added.map(({ flag }) => [flag, true]));
+    const fields = { batchId: id, ...flags };
+    return this.options.calls.call(
+      batchOperation('POST /api/v1/calls', 'records', records, fields),
+      {
+        withinMs: RESPONSE_TIMEOUT_MS,
+        isValidBody: ({ refused }) => typeof refused === 'number',
+        needsRoute: true,
+        signal: this.closing.signal,
+      },
+    );
   }
 
-  private finish({ id, records }: CallBatch, response: Readonly<Record<string, unknown>>): true {
+  private finish({ id, records }: CallBatch, { isOk, body }: ServerResult<Receipt>): true {
     const { length } = this.remove(id);
-    const count = Math.min(Number(response['refused'] ?? Infinity), length);
+    const count = isOk ? Math.min(body.refused, length) : length;
     this.count.stored += length - count;
     // If the whole batch was rejected, the response itself has the `detail`.
-    const { index, detail } = isRecord(response['firstRefused'])
-      ? response['firstRefused']
-      : response;
-    const record = records[Number(index)];
+    const detail = isOk ? body.firstRefused?.detail : body['detail'];
+    const record = isOk && body.firstRefused ? records[body.firstRefused.index] : undefined;
     this.reportLoss({
       reason: 'invalid',
       count,

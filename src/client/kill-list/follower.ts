@@ -16,6 +16,7 @@ import { type ClientOptions, type RawData, WebSocket } from 'ws';
 import type { Random } from '../../runtime/random.js';
 import { type Clock, repeat, type Timer } from '../../runtime/time/clock.js';
 import { retryAfterMs } from '../../runtime/time/retry-after.js';
+import { operation } from '../api/operations.js';
 import type { GatewayProcess } from '../process/gateway-process.js';
 import { GatewayToken } from '../transport/gateway-token.js';
 import { agentFor, withProxyHint } from '../transport/http-agent.js';
@@ -28,7 +29,7 @@ import { currentMoment, type Moment, msBetween } from './moment.js';
 import { ReconnectPause } from './reconnect-pause.js';
 
 const SUBPROTOCOL = 'halo.kill-list.v1';
-const PATH = '/api/v1/kill-list/stream';
+const PATH = operation('GET /api/v1/kill-list/stream').url;
 /** Three heartbeat periods. A server silent for this long is treated as dead, even if TCP is up. */
 export const SILENT_MAX_MS = 15_000;
 const HANDSHAKE_MAX_MS = 10_000;

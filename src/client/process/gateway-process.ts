@@ -6,16 +6,18 @@
  * A process reports itself periodically, and leaves at shutdown. It also reports the processes in
  * its folder that have crashed, so that kills stop waiting for them.
  */
+
 import { hostname } from 'node:os';
 import { type Random, systemRandom, uuidV7 } from '../../runtime/random.js';
 import { type Clock, repeat, systemClock, type Timer } from '../../runtime/time/clock.js';
+import { operation, type ResponseOf } from '../api/operations.js';
 import { attemptServers } from '../transport/attempts.js';
 import type { ServerAccess } from '../transport/server-access.js';
 import { type CallOptions, ServerCalls } from '../transport/server-calls.js';
 import { ProcessFiles } from '../usage/process-files.js';
 import { PROCESS_HEADER, type ProcessLimits, processHeader } from './process-header.js';
 
-const PATH = '/api/v1/process-reports';
+const OPERATION = 'POST /api/v1/process-reports';
 /** How soon a neighbor's exit or a change of the limits is reported, and a failure retried. */
 const CHECK_MS = 5_000;
 /** How often the report is repeated, to keep a process known that cannot follow the kill list. */
@@ -97,6 +99,7 @@ export class ProcessClient implements GatewayProcess {
     this.leaving.abort();
     files?.close();
     const ended = [...(files?.ended ?? []), this.id];
+    const request = operation(OPERATION, { body: { ended } });
     const attempts = calls.addresses + LEAVE_EXTRA_ATTEMPTS;
     const endMs = clock.monotonicMs() + timeoutMs;
     const leftMs = (): number => endMs - clock.monotonicMs();
@@ -106,14 +109,14 @@ export class ProcessClient implements GatewayProcess {
       send: (count) => {
         // Every open connection may lead to a replica without the route.
         if (count > 1) calls.transport.renewConnections(calls.transport.current);
-        return calls.attempt('POST', PATH, this.reportOf(ended, leftMs(), done.signal));
+        return calls.attempt(request, this.optionsOf(leftMs(), done.signal));
       },
       isFinal: ({ isAway }) => !isAway,
       turnMs: (count) => (count < attempts ? timeoutMs / attempts : undefined),
       pauseMs: (_failure, count) => (count < attempts ? 0 : undefined),
     });
     done.abort();
-    return !result.isAway && result.status === 200;
+    return result.isOk === true;
   }
 
   private async reportIfDue(): Promise<void> {
@@ -122,17 +125,22 @@ export class ProcessClient implements GatewayProcess {
     const ended = [...(files?.ended ?? [])];
     const report = JSON.stringify([this.limits, ended]);
     if (report === this.reported && clock.monotonicMs() < this.dueMs) return;
-    const options = this.reportOf(ended, CALL_MS, this.leaving.signal);
-    const { isAway, status } = await this.calls.post(PATH, options);
+    const options = this.optionsOf(CALL_MS, this.leaving.signal);
+    const { isAway, status } = await this.calls.call(
+      operation(OPERATION, { body: { ended } }),
+      options,
+    );
     if (isAway) return;
     this.reported = report;
     this.dueMs = clock.monotonicMs() + (status === 200 ? REFRESH_MS : REJECTED_PAUSE_MS);
     if (status === 200) files?.prune(ended);
   }
 
-  private reportOf(ended: readonly string[], withinMs: number, signal: AbortSignal): CallOptions {
+  private optionsOf(
+    withinMs: number,
+    signal: AbortSignal,
+  ): CallOptions<ResponseOf<typeof OPERATION>> {
     return {
-      body: JSON.stringify({ ended }),
       headers: this.headers(),
       withinMs,
       isValidBody: ({ awaited }) => typeof awaited === 'boolean',

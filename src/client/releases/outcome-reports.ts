@@ -8,12 +8,14 @@
  * 64 rows per run however long a server is unreachable.
  */
 
-import type { ServerCalls, ServerResult, Unavailable } from '../transport/server-calls.js';
+import { type BodyOf, operation } from '../api/operations.js';
+import type { CallResult, ServerCalls } from '../transport/server-calls.js';
 import { RunObserver } from './run-observations.js';
 
 const CALL_TIMEOUT_MS = 5_000;
 /** Reports in flight. The server can commit several together, without a burst of connections. */
 const CONCURRENCY = 8;
+const OBSERVATIONS = 'POST /api/v1/runs/{run}/observations';
 
 interface Arm {
   count: number;
@@ -32,7 +34,7 @@ interface Row {
 interface Observing {
   readonly observer: RunObserver;
   /** The body that the server has not acknowledged. It is repeated unchanged, under its ID. */
-  unsent?: string | undefined;
+  unsent?: BodyOf<typeof OBSERVATIONS> | undefined;
 }
 
 interface Failure {
@@ -124,21 +126,22 @@ export class OutcomeReports {
     return problem === undefined;
   }
 
-  /** Whether a body waits to be sent. If none does, it first builds one from new observations. */
-  private prepareUnsent(entry: Observing): boolean {
-    if (entry.unsent !== undefined) return true;
+  /** Returns the body that waits to be sent. If none does, it builds one from new observations. */
+  private prepareUnsent(entry: Observing): Observing['unsent'] {
+    if (entry.unsent !== undefined) return entry.unsent;
     const taken = entry.observer.take();
-    entry.unsent = taken && JSON.stringify({ id: this.newInstance(), ...taken });
-    return taken !== undefined;
+    entry.unsent = taken && { id: this.newInstance(), ...taken };
+    return entry.unsent;
   }
 
   private async sendObservations(run: string, entry: Observing): Promise<Failure | undefined> {
     // The second round sends what was observed while an earlier body was waiting.
-    for (let round = 0; round < 2 && this.prepareUnsent(entry); round += 1) {
-      const result = await this.calls.post(`/api/v1/runs/${encodeURIComponent(run)}/observations`, {
-        body: entry.unsent ?? '',
+    for (let round = 0; round < 2; round += 1) {
+      const body = this.prepareUnsent(entry);
+      if (body === undefined) break;
+      const result = await this.calls.call(operation(OBSERVATIONS, { path: { run }, body }), {
         withinMs: CALL_TIMEOUT_MS,
-        isValidBody: isReceipt,
+        isValidBody: ({ applied }) => typeof applied === 'boolean',
       });
       // An older server lacks the route. The body waits for its upgrade.
       if (result.status === 404) return undefined;
@@ -152,30 +155,25 @@ export class OutcomeReports {
   private async send(row: Row): Promise<Failure | undefined> {
     const { run, reporter, instance, arms } = row;
     const sequence = totalOf(row);
-    const result = await this.calls.call(
-      'PUT',
-      `/api/v1/reports/${encodeURIComponent(run)}/${reporter}`,
-      {
-        body: JSON.stringify({ instance, sequence, arms }),
-        withinMs: CALL_TIMEOUT_MS,
-        isValidBody: isReceipt,
-      },
-    );
+    const body = { instance, sequence, arms };
+    const request = operation('PUT /api/v1/reports/{run}/{reporter}', {
+      path: { run, reporter },
+      body,
+    });
+    const result = await this.calls.call(request, {
+      withinMs: CALL_TIMEOUT_MS,
+      isValidBody: ({ applied }) => typeof applied === 'boolean',
+    });
     const failure = failureOf(result);
     if (failure === undefined) row.reported = sequence;
     return failure;
   }
 }
 
-function isReceipt({ applied }: ServerResult['body']): boolean {
-  return typeof applied === 'boolean';
-}
-
-function failureOf(result: ServerResult | Unavailable): Failure | undefined {
+function failureOf(result: CallResult): Failure | undefined {
   if (result.isAway) return { why: result.reason, affectsAll: true };
-  const { code } = result.body;
-  if (result.status === 200 || code === 'run_over') return undefined;
-  const why = `the server returned ${String(code)}`;
+  if (result.isOk || result.body.code === 'run_over') return undefined;
+  const why = `the server returned ${result.body.code}`;
   return { why, affectsAll: ![409, 422].includes(result.status) };
 }
 

@@ -6,9 +6,11 @@
  * The client polls the configuration, assigns units locally, and reports their outcomes in the
  * background. See docs/integrations/rollouts.md for an example.
  */
+
 import { type Random, systemRandom, uuidV7 } from '../../runtime/random.js';
 import { type Clock, repeat, systemClock, type Timer } from '../../runtime/time/clock.js';
 import { keepProcessAlive } from '../../runtime/time/keep-alive.js';
+import { operation } from '../api/operations.js';
 import type { ServerAccess } from '../transport/server-access.js';
 import { ServerCalls } from '../transport/server-calls.js';
 import { assign, type ReleaseConfig, type Variant } from './assignment.js';
@@ -187,16 +189,15 @@ class ReleasesClient implements Releases {
 
   private async poll(): Promise<void> {
     const { entityTag, stop } = this;
-    const result = await this.calls.call('GET', '/api/v1/releases', {
+    const result = await this.calls.call(operation('GET /api/v1/releases'), {
       withinMs: CALL_TIMEOUT_MS,
       signal: stop.signal,
       headers: entityTag === undefined ? {} : { 'if-none-match': entityTag },
       isValidBody: ({ items }) => Array.isArray(items),
     });
     if (stop.signal.aborted) return;
-    const isNew = !result.isAway && result.status === 200;
-    if (isNew) {
-      const items = result.body['items'] as readonly ReleaseConfig[];
+    if (result.isOk) {
+      const items = result.body.items as readonly ReleaseConfig[];
       this.configs = new Map(items.map((config) => [config.id, config]));
       this.entityTag = result.headers?.etag;
       this.reports.keepOnly(new Set(items.flatMap(({ run }) => run ?? [])));
@@ -209,13 +210,11 @@ class ReleasesClient implements Releases {
       () => void this.poll(),
       isSoon ? Math.min(pollMs, RETRY_MS) : pollMs,
     );
-    const why = result.isAway
-      ? result.reason
-      : `the server returned ${String(result.body['code'])}`;
-    this.setProblem(
-      'configuration',
-      isNew || result.status === 304 ? undefined : `the releases cannot be fetched: ${why}`,
-    );
+    if (result.isOk || result.status === 304) this.setProblem('configuration', undefined);
+    else {
+      const why = result.isAway ? result.reason : `the server returned ${result.body.code}`;
+      this.setProblem('configuration', `the releases cannot be fetched: ${why}`);
+    }
   }
 
   private setProblem(source: string, problem: string | undefined): void {

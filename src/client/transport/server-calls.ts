@@ -8,6 +8,8 @@ import type { IncomingHttpHeaders } from 'node:http';
 import { parseObject } from '../../runtime/json.js';
 import type { Clock } from '../../runtime/time/clock.js';
 import { retryAfterMs } from '../../runtime/time/retry-after.js';
+import type { ApiRequest } from '../api/operations.js';
+import type { SerializedRequest } from '../api/serialized.js';
 import { AttemptBudget } from '../repeats/attempt-budget.js';
 import { usualTurnMs } from '../repeats/attempts.js';
 import { repeatOf } from '../repeats/route-repeats.js';
@@ -18,29 +20,53 @@ import { type ServerResponse, ServerTransport, type Unavailable } from './server
 
 export type { Unavailable };
 
-/** The server's result: a JSON body, which has a `code` if the status is 4xx. */
-export interface ServerResult {
+/** A request that `operation`, `serializedOperation` or `batchOperation` has built. */
+export type Call<Response> = ApiRequest<Response> | SerializedRequest<Response>;
+
+interface Responded {
   readonly isAway: false;
   readonly status: number;
-  readonly body: Readonly<Record<string, unknown>>;
   readonly headers?: IncomingHttpHeaders;
+}
+
+/** A 2xx response whose body has passed `isValidBody`. */
+export interface Accepted<Response> extends Responded {
+  readonly isOk: true;
+  readonly body: Response;
   readonly reportsOutage?: boolean;
 }
 
-export interface CallOptions {
-  /** JSON text. */
-  readonly body?: string;
+/** A 4xx response, with its problem details. */
+export interface Rejected extends Responded {
+  readonly isOk: false;
+  readonly body: { readonly code: string; readonly [field: string]: unknown };
+}
+
+export type ServerResult<Response = unknown> = Accepted<Response> | Rejected;
+export type CallResult<Response = unknown> = ServerResult<Response> | Unavailable;
+
+/** A body that may be a `Response`: it has the names of those fields, but not their types. */
+export type Unchecked<Response> = { readonly [Field in keyof Response]?: unknown };
+
+interface BodyCheck<Response> {
+  /** Validates the body of a 2xx response, because a proxy may return 200 for anything. */
+  readonly isValidBody: (body: Unchecked<Response>) => boolean;
+}
+
+interface RequestOptions<Response> extends Partial<BodyCheck<Response>> {
   readonly headers?: Readonly<Record<string, string>>;
   /** The time limit of the call, including reading the token. */
   readonly withinMs: number;
-  /** Validates the body of a 2xx response, because a proxy may return 200 for anything. */
-  readonly isValidBody: (body: ServerResult['body']) => boolean;
   /** Whether a valid 2xx body reports an outage, so that a retry needs a new connection. */
-  readonly reportsOutage?: (body: ServerResult['body']) => boolean;
+  readonly reportsOutage?: (body: Response) => boolean;
   /** A 404 counts as no response, so that the next call goes to another, maybe newer, server. */
   readonly needsRoute?: boolean;
   readonly signal?: AbortSignal;
 }
+
+/** Only a response without a required field needs no `isValidBody`. */
+export type CallOptions<Response> = RequestOptions<Response> &
+  (Record<string, never> extends Response ? unknown : BodyCheck<Response>);
 
 /** These errors guarantee that nothing was done, unlike `outcome_unknown` or a proxy's error. */
 const NO_EFFECT_CODES = new Set([
@@ -82,20 +108,17 @@ export class ServerCalls {
     return this.transport.addresses;
   }
 
-  post(path: string, options: CallOptions): Promise<ServerResult | Unavailable> {
-    return this.call('POST', path, options);
-  }
-
   /**
    * Makes one call. If the route allows it, further attempts overlap a silent one. Any failure ends
    * the call, because each caller has its own pace of retries.
    */
-  async call(
-    method: string,
-    path: string,
-    options: CallOptions,
-  ): Promise<ServerResult | Unavailable> {
-    if (repeatOf(method, path) !== 'safe') return this.attempt(method, path, options);
+  async call<Response>(
+    request: Call<Response>,
+    options: NoInfer<CallOptions<Response>>,
+  ): Promise<CallResult<Response>> {
+    if (repeatOf(request.method, request.url) !== 'safe') return this.attempt(request, options);
+    // Every attempt sends the same text, even if the caller changes its objects meanwhile.
+    const fixed = { ...request, body: textOf(request) } as Call<Response>;
     const { clock } = this;
     const endMs = clock.monotonicMs() + options.withinMs;
     let isInDoubt = false;
@@ -104,7 +127,7 @@ export class ServerCalls {
       budget: this.budget,
       send: async () => {
         const withinMs = endMs - clock.monotonicMs();
-        const outcome = await this.attempt(method, path, { ...options, withinMs });
+        const outcome = await this.attempt(fixed, { ...options, withinMs });
         isInDoubt ||= outcome.isAway && outcome.isInDoubt;
         return outcome;
       },
@@ -119,15 +142,16 @@ export class ServerCalls {
    * Makes one attempt, for a caller that schedules its own. A rejected token is read again, and the
    * request is repeated once if it has changed.
    */
-  async attempt(
-    method: string,
-    path: string,
-    options: CallOptions,
-  ): Promise<ServerResult | Unavailable> {
+  async attempt<Response>(
+    request: Call<Response>,
+    options: NoInfer<CallOptions<Response>>,
+  ): Promise<CallResult<Response>> {
     const { clock } = this;
-    const { body, signal } = options;
+    const { signal } = options;
+    const { method, url: path } = request;
+    const body = textOf(request);
     const endMs = clock.monotonicMs() + options.withinMs;
-    const send = (token: string): Promise<ServerResult | Unavailable> => {
+    const send = (token: string): Promise<CallResult<Response>> => {
       const headers: Record<string, string> = { authorization: `Bearer ${token}` };
       if (body !== undefined) headers['content-type'] = 'application/json';
       Object.assign(headers, options.headers);
@@ -158,18 +182,24 @@ export class ServerCalls {
   }
 }
 
-function parseOutcome(
+function textOf({ body }: Call<unknown>): string | undefined {
+  return typeof body === 'object' ? JSON.stringify(body) : body;
+}
+
+function parseOutcome<Response>(
   { status, headers, text }: ServerResponse,
-  { isValidBody, needsRoute, reportsOutage }: CallOptions,
+  { isValidBody, needsRoute, reportsOutage }: RequestOptions<Response>,
   clock: Clock,
-): ServerResult | Unavailable {
+): CallResult<Response> {
   const body = parseObject(text);
   const code = body?.['code'];
-  const isRejection = status >= 400 && status < 500 && typeof code === 'string';
+  if (body !== undefined && status < 300 && (isValidBody?.(body as Unchecked<Response>) ?? true)) {
+    const result = { isAway: false, isOk: true, status, body: body as Response, headers } as const;
+    return reportsOutage?.(result.body) ? { reportsOutage: true, ...result } : result;
+  }
   const lacksRoute = needsRoute === true && status === 404;
-  if (body !== undefined && !lacksRoute && (status < 300 ? isValidBody(body) : isRejection)) {
-    const result = { isAway: false, status, body, headers } as const;
-    return status < 300 && reportsOutage?.(body) ? { reportsOutage: true, ...result } : result;
+  if (status >= 400 && status < 500 && typeof code === 'string' && !lacksRoute) {
+    return { isAway: false, isOk: false, status, body: { ...body, code }, headers };
   }
   const isStoreFull = code === 'store_full';
   const retryInMs = retryAfterMs(headers['retry-after'], clock.wallMs());

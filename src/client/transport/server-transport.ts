@@ -46,6 +46,8 @@ export interface ServerResponse {
 /** No server has accepted or rejected the request. */
 export interface Unavailable {
   readonly isAway: true;
+  /** Never set. It lets a caller test any result for success. */
+  readonly isOk?: undefined;
   /** The HTTP status; 0 without a response. */
   readonly status: number;
   readonly reason: string;

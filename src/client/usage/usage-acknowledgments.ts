@@ -3,6 +3,7 @@
  * to count it only once, and can then reduce that to one bit. This is best effort: an
  * unacknowledged batch only takes more storage.
  */
+import { operation } from '../api/operations.js';
 import type { ServerCalls } from '../transport/server-calls.js';
 
 const PER_REQUEST = 32;
@@ -29,10 +30,10 @@ export class UsageAcknowledgments {
 
   private async send(): Promise<void> {
     this.isSending = true;
-    await this.calls.post('/api/v1/usage/acknowledgments', {
-      body: JSON.stringify({ batchIds: this.waiting.splice(0) }),
+    const body = { batchIds: this.waiting.splice(0) };
+    await this.calls.call(operation('POST /api/v1/usage/acknowledgments', { body }), {
       withinMs: TIMEOUT_MS,
-      isValidBody: () => true,
+      isValidBody: ({ compacted }) => typeof compacted === 'number',
       signal: this.closing.signal,
     });
     this.isSending = false;

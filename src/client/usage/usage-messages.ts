@@ -1,6 +1,8 @@
 /** Serializes usage records for `POST /api/v1/usage`, and reads the server's response. */
+
 import { fromJson } from '../../runtime/json.js';
-import type { ServerResult } from '../transport/server-calls.js';
+import type { ResponseOf } from '../api/operations.js';
+import type { Rejected, Unchecked } from '../transport/server-calls.js';
 import { RECORD_BYTES_MAX, type UsageBatch, type UsageRecord } from './usage-batch.js';
 
 /** Returns the record as JSON, or undefined if it would make the server reject its whole batch. */
@@ -19,20 +21,22 @@ function hasObject(record: object): boolean {
   return Object.values(record).some((value) => typeof value === 'object' && value !== null);
 }
 
+export type Receipt = ResponseOf<'POST /api/v1/usage'>;
+
 interface RecordError {
   readonly index: number;
   readonly code: string;
 }
 
 /** Whether a 200 response is the result of a usage request. */
-export function isReceipt(body: ServerResult['body']): boolean {
+export function isReceipt({ applied, late = [], refused = [] }: Unchecked<Receipt>): boolean {
   const isRecordError = (one: RecordError | null): boolean => Number.isInteger(one?.index);
-  return typeof body['applied'] === 'boolean' && recordErrorsIn(body).every(isRecordError);
-}
-
-/** Returns the records that the server did not count. */
-export function recordErrorsIn({ refused }: ServerResult['body']): readonly RecordError[] {
-  return Array.isArray(refused) ? (refused as RecordError[]) : [];
+  return (
+    typeof applied === 'boolean' &&
+    Array.isArray(late) &&
+    Array.isArray(refused) &&
+    refused.every(isRecordError)
+  );
 }
 
 /**
@@ -41,8 +45,8 @@ export function recordErrorsIn({ refused }: ServerResult['body']): readonly Reco
  */
 export function rejectAllRecords(
   { records }: UsageBatch,
-  { code }: ServerResult['body'],
+  { code }: Rejected['body'],
 ): readonly RecordError[] {
   if (code === 'usage_mismatch') return [];
-  return records.map((_, index) => ({ index, code: String(code) }));
+  return records.map((_, index) => ({ index, code }));
 }

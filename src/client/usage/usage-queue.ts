@@ -15,9 +15,11 @@ import { NumberedIds } from '../../runtime/numbered-id.js';
 import type { Random } from '../../runtime/random.js';
 import { backoffMs } from '../../runtime/time/backoff.js';
 import type { Clock, Timer } from '../../runtime/time/clock.js';
+import { batchOperation } from '../api/serialized.js';
 import { ReconnectPause } from '../kill-list/reconnect-pause.js';
 import {
   mayBlameToken,
+  type Rejected,
   type ServerCalls,
   type ServerResult,
   type Unavailable,
@@ -37,7 +39,7 @@ import {
 } from './usage-batch.js';
 import type { UsageCounts, UsageEvent } from './usage-events.js';
 import { UsageFlushes } from './usage-flushes.js';
-import { isReceipt, recordErrorsIn, rejectAllRecords, serializeRecord } from './usage-messages.js';
+import { isReceipt, type Receipt, rejectAllRecords, serializeRecord } from './usage-messages.js';
 
 /** How long a batch stays open for more records. */
 const BATCH_AGE_MS = 1_000;
@@ -275,15 +277,16 @@ export class UsageQueue {
       this.lose(batch.records, 'too old');
       return;
     }
-    const body = `{"batchId":"${batch.id}","records":[${batch.records.join(',')}]}`;
-    const outcome = await calls.post('/api/v1/usage', {
-      body,
+    const request = batchOperation('POST /api/v1/usage', 'records', batch.records, {
+      batchId: batch.id,
+    });
+    const outcome = await calls.call(request, {
       withinMs: RESPONSE_TIMEOUT_MS,
       isValidBody: isReceipt,
       signal: controller.signal,
     });
     if (this.isClosed) return;
-    if (outcome.isAway || (outcome.status !== 200 && !PERMANENT_ERRORS.has(outcome.status))) {
+    if (outcome.isAway || (!outcome.isOk && !PERMANENT_ERRORS.has(outcome.status))) {
       this.postpone(batch, outcome);
     } else {
       this.pause.ended(Infinity);
@@ -291,7 +294,7 @@ export class UsageQueue {
     }
   }
 
-  private postpone(batch: UsageBatch, outcome: Unavailable | ServerResult): void {
+  private postpone(batch: UsageBatch, outcome: Unavailable | Rejected): void {
     const { clock } = this.options;
     const { status } = outcome;
     const serverDelayMs = outcome.isAway ? outcome.retryAfterMs : undefined;
@@ -308,7 +311,7 @@ export class UsageQueue {
     this.flushes.sendFailed();
     this.batches.delete(batch);
     this.batches.add(batch);
-    const reason = outcome.isAway ? outcome.reason : String(outcome.body['code']);
+    const reason = outcome.isAway ? outcome.reason : outcome.body.code;
     this.emit({ type: 'delayed', status, reason, retryInMs });
   }
 
@@ -329,9 +332,11 @@ export class UsageQueue {
    * Counts the server's response to a batch. Records for an unknown budget are requeued for a
    * while, and other rejected ones are reported.
    */
-  private handleResponse(batch: UsageBatch, { status, body }: ServerResult): void {
+  private handleResponse(batch: UsageBatch, result: ServerResult<Receipt>): void {
     const { clock, spool } = this.options;
-    const rejected = status === 200 ? recordErrorsIn(body) : rejectAllRecords(batch, body);
+    const rejected = result.isOk
+      ? (result.body.refused ?? [])
+      : rejectAllRecords(batch, result.body);
     const sinceMs = batch.refusedSinceMs ?? clock.wallMs();
     const shouldRetry = clock.wallMs() - sinceMs < UNKNOWN_MAX_MS && this.mayRetry(batch, rejected);
     const toRetry: string[] = [];
@@ -359,9 +364,9 @@ export class UsageQueue {
       }
     }
     this.remove(batch);
-    if (status === 200) this.acknowledgments.add(batch.id);
-    if (!Array.isArray(body['late'])) return;
-    for (const hold of body['late']) this.emit({ type: 'late', hold: String(hold) });
+    if (!result.isOk) return;
+    this.acknowledgments.add(batch.id);
+    for (const hold of result.body.late ?? []) this.emit({ type: 'late', hold });
   }
 
   /**

@@ -19,10 +19,12 @@ async function demoWith(t: Test, ...statuses: number[]) {
   return { demo: new Demo(url, { admin: 'token', scim: '' }, ''), keys };
 }
 
+const REQUEST = { method: 'POST', url: '/things', body: {} };
+
 t.test('a 503 is retried with the same idempotency key', async (t) => {
   const { demo, keys } = await demoWith(t, 503, 201);
-  t.strictSame(await demo.call('POST', '/things', {}), { id: 'one' });
-  await demo.call('POST', '/things', {});
+  t.strictSame(await demo.call(REQUEST), { id: 'one' });
+  await demo.call(REQUEST);
   t.type(keys[0], 'string');
   t.equal(keys[1], keys[0]);
   t.not(keys[2], keys[0], 'the next request has its own');
@@ -30,7 +32,7 @@ t.test('a 503 is retried with the same idempotency key', async (t) => {
 
 t.test('a lasting 503 is reported, and another error is not retried', async (t) => {
   const busy = await demoWith(t, 503);
-  await t.rejects(busy.demo.call('POST', '/things'), /returned 503/);
+  await t.rejects(busy.demo.call(REQUEST), /returned 503/);
   const invalid = await demoWith(t, 422, 201);
-  await t.rejects(invalid.demo.call('POST', '/things'), /returned 422/);
+  await t.rejects(invalid.demo.call(REQUEST), /returned 422/);
 });

@@ -1,4 +1,5 @@
 /** A gateway publishes its models to servers of this and the previous release. */
+
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -7,6 +8,7 @@ import { text } from 'node:stream/consumers';
 import t, { type Test } from 'tap';
 import { CatalogPublisher } from '#apps/gateway/catalog-publisher.js';
 import { readGatewayConfig } from '#apps/gateway/config/config.js';
+import { ServerCalls } from '#client/transport/server-calls.js';
 import { silentLog } from '#runtime/log/log.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { matches } from '../../fixtures/match.js';
@@ -31,7 +33,8 @@ models: [${entry}]`,
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const config = await readGatewayConfig(join(directory, 'gateway.yaml'));
   const source = { config, problem: undefined, served: new Set<string>(), failing: [] };
-  const publisher = new CatalogPublisher({ url, token: 'token' }, source, systemClock, silentLog);
+  const calls = new ServerCalls({ url, token: 'token' }, systemClock);
+  const publisher = new CatalogPublisher(calls, source, systemClock, silentLog);
   await publisher.start(url);
   publisher.close();
   return models;

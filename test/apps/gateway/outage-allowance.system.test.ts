@@ -1,6 +1,8 @@
 /** What coding agents may spend during an outage, and its record in the audit log. */
+
 import t, { type Test } from 'tap';
 import { OutageReports } from '#apps/gateway/admission/outage-reports.js';
+import { ServerCalls } from '#client/transport/server-calls.js';
 import { silentLog } from '#runtime/log/log.js';
 import { systemRandom } from '#runtime/random.js';
 import { systemClock } from '#runtime/time/clock.js';
@@ -115,7 +117,8 @@ t.test('the next process sends the reports of one that exited, 100 callers in ea
   const token = await site.gatewayToken();
   const open = (url: string, isUp: boolean) => {
     const system = { clock: systemClock, random: systemRandom, log: silentLog };
-    return new OutageReports({ access: { url, token }, usageDir, outage: { isUp }, ...system });
+    const calls = new ServerCalls({ url, token }, system.clock);
+    return new OutageReports({ calls, usageDir, outage: { isUp }, ...system });
   };
   const [proxy, url] = await site.proxy(t);
   proxy.refuse();

@@ -32,12 +32,18 @@ import {
 
 const pages = paging('Subjects', BY_KEY);
 const { budgets_awaited } = budgetProblems;
+type Explained = typeof explainedSubject.schema;
 const explainedShape = Object.fromEntries(
   Object.entries(explainedSubject.schema).map(([field, one]) => [
     field,
     optional(one as unknown as Struct<unknown, unknown>),
   ]),
-);
+) as {
+  [Field in keyof Explained]: Struct<
+    Explained[Field]['TYPE'] | undefined,
+    Explained[Field]['schema']
+  >;
+};
 const byName = fields({ name: budget.schema.name });
 const bySubject = fields({ ...byName.schema, subject: explainedSubject.schema.subject });
 const reason = name('Human-readable reason.');

@@ -26,6 +26,7 @@ import {
   type KillList,
   type KillListEvent,
 } from '#client/gateway.js';
+import type { ServerCalls } from '#client/transport/server-calls.js';
 import type { Log } from '#runtime/log/log.js';
 import type { Random } from '#runtime/random.js';
 import type { Clock } from '#runtime/time/clock.js';
@@ -61,6 +62,8 @@ export interface AdmissionOptions {
   readonly urls: readonly string[];
   readonly token: () => Promise<string>;
   readonly client: Admissions;
+  /** For the reports and polls that run in the background. */
+  readonly calls: ServerCalls;
   readonly process: GatewayProcess;
   readonly config: Pick<
     GatewayConfig,
@@ -113,8 +116,7 @@ export class Admission {
   constructor(private readonly options: AdmissionOptions) {
     const { urls, token, clock, log, limits } = options;
     this.outage = new OutageWatch(urls, clock, log);
-    const access = { url: urls, token };
-    this.outageReports = new OutageReports({ ...options, access, outage: this.outage });
+    this.outageReports = new OutageReports({ ...options, outage: this.outage });
     this.balances = new Balances(options.client, clock);
     this.waiting = new WaitingCalls(clock, limits);
     this.accepted = new AcceptedCredentials(clock);
@@ -127,7 +129,7 @@ export class Admission {
     });
     this.killRejections = new KillRejections(this.kills, options.config);
     const isAuto = (): boolean => options.config.onOutage.isAuto;
-    this.observeMode = new ObserveMode(access, isAuto, clock);
+    this.observeMode = new ObserveMode(options.calls, isAuto, clock);
     const recheck = (passes: PassGroup) => this.recheck(passes);
     this.calls = new RunningPasses({ clock, limits, outage: this.outage, recheck });
     this.ready = this.becomeReady();

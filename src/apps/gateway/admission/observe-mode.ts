@@ -6,9 +6,10 @@
  * The gateway polls the server for the mode, and caches which caller was allowed which model.
  * During an outage in observe mode, a coding agent may repeat such a call.
  */
+
 import type { AdmissionRequest, Identified, Intent } from '#client/admissions/admission-types.js';
-import type { ServerAccess } from '#client/transport/server-access.js';
-import { ServerCalls } from '#client/transport/server-calls.js';
+import { operation } from '#client/api/operations.js';
+import type { ServerCalls } from '#client/transport/server-calls.js';
 import { isCodingAgent } from '#coding-agents/names.js';
 import { type Clock, repeat, type Timer } from '#runtime/time/clock.js';
 import { HOUR_MS } from '#runtime/time/units.js';
@@ -33,16 +34,14 @@ export class ObserveMode {
   private isPolling = false;
   /** When each caller was last admitted for each model. */
   private readonly allowed = new Map<string, number>();
-  private readonly calls: ServerCalls;
   private readonly closing = new AbortController();
   private readonly polling: Timer;
 
   constructor(
-    access: ServerAccess,
+    private readonly calls: ServerCalls,
     private readonly isEnabled: () => boolean,
     private readonly clock: Clock,
   ) {
-    this.calls = new ServerCalls(access, clock);
     this.polling = repeat(clock, POLL_MS, () => void this.poll());
     void this.poll();
   }
@@ -85,15 +84,15 @@ export class ObserveMode {
   private async poll(): Promise<void> {
     if (this.isPolling || !this.isEnabled()) return;
     this.isPolling = true;
-    const result = await this.calls.call('GET', '/api/v1/hooks', {
+    const result = await this.calls.call(operation('GET /api/v1/hooks'), {
       withinMs: CALL_MS_MAX,
-      isValidBody: () => true,
       signal: this.closing.signal,
     });
     this.isPolling = false;
     if (result.isAway) return;
-    // An older server rejects the request, and the gateway then fails closed.
-    this.isObserving = result.body['mode'] === 'observe' && result.body['onOutage'] === 'allow';
+    // If the server rejects the request, the gateway fails closed.
+    this.isObserving =
+      result.isOk && result.body.mode === 'observe' && result.body.onOutage === 'allow';
   }
 }
 

@@ -4,9 +4,10 @@
  * `OUTAGE_CALLERS_MAX` of its callers. It is saved to disk with each change, so that another
  * process can send it after a crash.
  */
+
 import type { Caller } from '#client/admissions/admission-types.js';
-import type { ServerAccess } from '#client/transport/server-access.js';
-import { ServerCalls } from '#client/transport/server-calls.js';
+import { operation } from '#client/api/operations.js';
+import type { ServerCalls } from '#client/transport/server-calls.js';
 import {
   OUTAGE_CALLERS_MAX,
   type OutageCaller,
@@ -31,7 +32,7 @@ const REPORTS_MAX = 5_000;
 const NOT_RECORDED = 'The calls of an outage were not recorded in the audit log.';
 
 export interface OutageReportsOptions {
-  readonly access: ServerAccess;
+  readonly calls: ServerCalls;
   readonly usageDir: string;
   readonly outage: { readonly isUp: boolean };
   readonly clock: Clock;
@@ -56,13 +57,11 @@ export class OutageReports {
   private takeOverAtMs = 0;
   private isClosed = false;
   private readonly files: OutageFiles;
-  private readonly calls: ServerCalls;
   private readonly ticking: Timer;
 
   constructor(private readonly options: OutageReportsOptions) {
-    const { access, usageDir, clock, random } = options;
+    const { usageDir, clock, random } = options;
     this.files = new OutageFiles(usageDir, random);
-    this.calls = new ServerCalls(access, clock);
     this.ticking = repeat(clock, TICK_MS, () => this.tick());
   }
 
@@ -169,17 +168,16 @@ export class OutageReports {
 
   /** Sends one report. Returns false if it must be sent again. */
   private async send(pending: PendingReport, withinMs: number): Promise<boolean> {
-    const result = await this.calls.post('/api/v1/outage-reports', {
-      body: JSON.stringify(pending.report),
+    const { calls, log } = this.options;
+    const request = operation('POST /api/v1/outage-reports', { body: pending.report });
+    const result = await calls.call(request, {
       withinMs,
       isValidBody: ({ ref }) => typeof ref === 'string',
       needsRoute: true,
     });
-    const isInvalid = [400, 413, 422].includes(result.status);
-    if (result.isAway || (result.status !== 200 && !isInvalid)) return false;
-    const { log } = this.options;
-    if (isInvalid) log.error({ ...pending.report, reason: result.body['detail'] }, NOT_RECORDED);
-    else log.info({ ref: result.body['ref'] }, 'Recorded the calls of an outage.');
+    if (result.isOk) log.info({ ref: result.body.ref }, 'Recorded the calls of an outage.');
+    else if (result.isAway || ![400, 413, 422].includes(result.status)) return false;
+    else log.error({ ...pending.report, reason: result.body['detail'] }, NOT_RECORDED);
     this.forget(pending);
     return true;
   }

@@ -2,6 +2,7 @@
  * `halo-gateway demo`: starts a server, a gateway and a mock provider in a temporary directory, and
  * shows a call, a full budget, a kill and the approval of a tool call.
  */
+
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -11,6 +12,7 @@ import { callModel, DEMO_MODEL, startDemoGateway } from '#apps/demo/demo-gateway
 import { enroll } from '#apps/demo/people.js';
 import { prepareServer, tokenIn } from '#apps/demo/server-files.js';
 import { Server } from '#apps/server/server.js';
+import { operation } from '#client/api/operations.js';
 import type { Console } from '#command-line/program/console.js';
 import { fromJson } from '#runtime/json.js';
 import { silentLog } from '#runtime/log/log.js';
@@ -77,9 +79,14 @@ async function showBudget(demo: Demo, gateway: DemoGateway, { out }: Console): P
   const first = await callModel(gateway, credential, {});
   out(`   ${first.status} ${((await first.json()) as Chunk).choices?.[0]?.message?.content}\n`);
   const status = () =>
-    demo.call<{ used: number; held: number }>('GET', '/api/v1/budgets/spend?explain=ann');
+    demo.call(
+      operation('GET /api/v1/budgets/{name}', {
+        path: { name: 'spend' },
+        query: { explain: 'ann' },
+      }),
+    );
   await until(async () => (await status()).held === 0);
-  out(`   She has spent $${(await status()).used / 1e6} of her $0.50 for today.\n`);
+  out(`   She has spent $${((await status()).used ?? 0) / 1e6} of her $0.50 for today.\n`);
 
   out('\n2. Her agent loops until the budget is full.\n');
   for (let isAllowed = true; isAllowed; ) {
@@ -106,7 +113,12 @@ async function showKill(demo: Demo, gateway: DemoGateway, { out }: Console): Pro
   for await (const bytes of response.body ?? []) {
     parser.feed(Buffer.from(bytes).toString());
     if (words < KILL_AFTER_WORDS) continue;
-    killing ??= demo.call('PUT', '/api/v1/kill-list/user/bob', { reason: 'Stolen laptop.' });
+    killing ??= demo.call(
+      operation('PUT /api/v1/kill-list/{kind}/{id}', {
+        path: { kind: 'user', id: 'bob' },
+        body: { reason: 'Stolen laptop.' },
+      }),
+    );
   }
   await killing;
 }
@@ -114,7 +126,7 @@ async function showKill(demo: Demo, gateway: DemoGateway, { out }: Console): Pro
 async function showApproval(demo: Demo, gateway: DemoGateway, { out }: Console): Promise<void> {
   const { credential } = await enroll(demo, 'carol', LAPTOP);
   const params = { name: 'deploy', arguments: { service: 'web', replicas: 3 } };
-  const deploy = async (): Promise<string | null> => {
+  const deploy = async (): Promise<string> => {
     const response = await fetch(new URL('/mcp/ops', gateway.url), {
       method: 'POST',
       headers: { authorization: `Bearer ${credential}`, 'content-type': 'application/json' },
@@ -123,12 +135,17 @@ async function showApproval(demo: Demo, gateway: DemoGateway, { out }: Console):
     if (!response.ok) throw new Error(`the tool call failed: ${await response.text()}`);
     const { result } = (await response.json()) as { result: { content: { text: string }[] } };
     out(`   ${result.content[0]?.text}\n`);
-    return response.headers.get('x-halo-approval');
+    return response.headers.get('x-halo-approval') ?? '';
   };
   out(`\n4. Carol's agent calls the MCP tool deploy with ${JSON.stringify(params.arguments)}.\n`);
   const ref = await deploy();
   out('   The agent waits. An administrator approves, and the agent repeats the call.\n');
-  await demo.call('POST', `/api/v1/decisions/${ref}/approve`, { reason: 'Planned release.' });
+  await demo.call(
+    operation('POST /api/v1/decisions/{ref}/approve', {
+      path: { ref },
+      body: { reason: 'Planned release.' },
+    }),
+  );
   await deploy();
 }
 

@@ -5,8 +5,8 @@
  */
 
 import { basename, dirname, relative } from 'node:path';
-import type { ServerAccess } from '#client/transport/server-access.js';
-import { ServerCalls } from '#client/transport/server-calls.js';
+import { operation } from '#client/api/operations.js';
+import type { ServerCalls } from '#client/transport/server-calls.js';
 import { commitWith } from '#command-line/files/committed-files.js';
 import {
   boundedSettings,
@@ -40,17 +40,15 @@ interface Version {
 /** Starts polling the `current` configuration, until the returned timer is canceled. */
 export function reportSettings(
   current: () => GatewayConfig,
-  access: ServerAccess,
+  calls: ServerCalls,
   { clock, random, log }: { readonly clock: Clock; readonly random: Random; readonly log: Log },
 ): Timer {
-  const calls = new ServerCalls(access, clock);
   const stopping = new AbortController();
   const queue = new VersionQueue<Version>(async ({ key, settings, commit }) => {
-    const { status } = await calls.call('PUT', '/api/v1/catalog/settings', {
-      body: JSON.stringify({ settings, commit: await commit }),
+    const body = { settings, commit: await commit };
+    const { status } = await calls.call(operation('PUT /api/v1/catalog/settings', { body }), {
       headers: { 'idempotency-key': key },
       withinMs: CALL_MS,
-      isValidBody: () => true,
       needsRoute: true,
       signal: stopping.signal,
     });

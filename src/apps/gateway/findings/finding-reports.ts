@@ -4,13 +4,12 @@
  * only in memory and are never logged. After a restart, clients resend their history, which causes
  * the reports again.
  */
+import { operation } from '#client/api/operations.js';
 import { type FindingReport, OPEN_FINDINGS_MAX } from '#client/secret-findings.js';
-import type { ServerAccess } from '#client/transport/server-access.js';
-import { mayBlameToken, ServerCalls } from '#client/transport/server-calls.js';
+import { mayBlameToken, type ServerCalls } from '#client/transport/server-calls.js';
 import { RecentMap } from '#runtime/collections/recent-map.js';
 import type { Clock, Timer } from '#runtime/time/clock.js';
 
-const PATH = '/api/v1/secret-findings';
 const WAITING_MAX = 2_000;
 /**
  * A limit for each caller, so that one user's findings cannot displace others' during an outage.
@@ -22,7 +21,6 @@ const RETRY_MS = 5_000;
 
 export class FindingReports {
   readonly counts = { sent: 0, retried: 0, dropped: 0 };
-  private readonly calls: ServerCalls;
   private readonly waiting: FindingReport[] = [];
   /** The findings that are waiting or sent, to skip repetitions. The server ignores those too. */
   private readonly known = new RecentMap<string, boolean>(KNOWN_KEPT);
@@ -31,11 +29,9 @@ export class FindingReports {
   private retry: Timer | undefined;
 
   constructor(
-    access: ServerAccess,
+    private readonly calls: ServerCalls,
     private readonly clock: Clock,
-  ) {
-    this.calls = new ServerCalls(access, clock);
-  }
+  ) {}
 
   add(report: FindingReport): void {
     const { waiting } = this;
@@ -75,11 +71,10 @@ export class FindingReports {
 
   private async sendAll(): Promise<void> {
     const { waiting, counts } = this;
-    while (waiting.length > 0) {
-      const result = await this.calls.post(PATH, {
-        body: JSON.stringify(waiting[0]),
+    for (let body = waiting[0]; body !== undefined; body = waiting[0]) {
+      const result = await this.calls.call(operation('POST /api/v1/secret-findings', { body }), {
         withinMs: REPORT_MS_MAX,
-        isValidBody: (body) => typeof body['isNew'] === 'boolean',
+        isValidBody: ({ isNew }) => typeof isNew === 'boolean',
         // During a rolling upgrade, only some replicas have the route.
         needsRoute: true,
         signal: this.closing.signal,
@@ -89,11 +84,11 @@ export class FindingReports {
         this.retry = this.clock.schedule(() => this.start(), RETRY_MS);
         break;
       }
-      const report = waiting.shift() as FindingReport;
-      const isStored = result.status === 200 && result.body['isFull'] !== true;
+      waiting.shift();
+      const isStored = result.isOk && result.body.isFull !== true;
       // An unstored finding is reported again when its secret next appears, in case it fits by
       // then.
-      if (!isStored) this.known.set(keyOf(report), false);
+      if (!isStored) this.known.set(keyOf(body), false);
       counts[isStored ? 'sent' : 'dropped'] += 1;
     }
     this.sending = undefined;

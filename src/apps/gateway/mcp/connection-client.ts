@@ -2,19 +2,15 @@
  * The client for MCP servers with `auth: user`. One request to Halos admits the caller, and returns
  * its user's access token for that MCP server.
  */
+
 import { notAdmitted } from '#client/admissions/admission-requests.js';
-import type { Admission } from '#client/admissions/admission-types.js';
-import {
-  type CallerConnection,
-  CONNECTION_PATH,
-  type ConnectionRequest,
+import type {
+  ConnectionAdmission,
+  ConnectionRequest,
 } from '#client/admissions/connection-types.js';
+import { operation, type ResponseOf } from '#client/api/operations.js';
 import type { ServerAccess } from '#client/transport/server-access.js';
-import {
-  ServerCalls,
-  type ServerResult,
-  type Unavailable,
-} from '#client/transport/server-calls.js';
+import { type CallResult, ServerCalls } from '#client/transport/server-calls.js';
 import { type Random, uuidV7 } from '#runtime/random.js';
 import type { Clock } from '#runtime/time/clock.js';
 import { retry } from '#runtime/time/retry.js';
@@ -25,8 +21,7 @@ const ATTEMPT_MS = 12_000;
 const EXTRA_ATTEMPTS = 1;
 /** The pauses after a 503, which a server returns when a stall makes it miss its deadlines. */
 const BUSY_PAUSES_MS = [100, 300, 1_000, 2_000];
-
-export type ConnectionAdmission = Admission & { readonly connection?: CallerConnection };
+const OPERATION = 'POST /api/v1/admissions/connection';
 
 export class ConnectionClient {
   private readonly calls: ServerCalls;
@@ -45,10 +40,15 @@ export class ConnectionClient {
    * the token.
    */
   async admit(request: ConnectionRequest, precedesTool = false): Promise<ConnectionAdmission> {
-    const body = JSON.stringify({ ...request, id: uuidV7(this.random, this.clock.wallMs()) });
+    const body = { ...request, id: uuidV7(this.random, this.clock.wallMs()) };
     const pausesMs = [...BUSY_PAUSES_MS];
-    const path = precedesTool ? `${CONNECTION_PATH}?before=tool` : CONNECTION_PATH;
-    const send = () => this.send(path, body);
+    const query = { before: precedesTool ? 'tool' : undefined };
+    const send = () =>
+      this.calls.call(operation(OPERATION, { query, body }), {
+        withinMs: ATTEMPT_MS,
+        isValidBody: ({ admitted }) => typeof admitted === 'boolean',
+        needsRoute: true,
+      });
     const outcome = await retry(this.clock, send, (last, count) => {
       const result = admissionOf(last);
       if (result.admitted || !result.retryable) return undefined;
@@ -58,24 +58,15 @@ export class ConnectionClient {
     });
     return admissionOf(outcome);
   }
-
-  private send(path: string, body: string): Promise<ServerResult | Unavailable> {
-    return this.calls.post(path, {
-      body,
-      withinMs: ATTEMPT_MS,
-      isValidBody: ({ admitted }) => typeof admitted === 'boolean',
-      needsRoute: true,
-    });
-  }
 }
 
-function admissionOf(outcome: ServerResult | Unavailable): ConnectionAdmission {
+function admissionOf(outcome: CallResult<ResponseOf<typeof OPERATION>>): ConnectionAdmission {
   if (outcome.isAway) {
     return outcome.status === 404
       ? notAdmitted('server_outdated', 'Upgrade the server to use auth: user.', true)
       : notAdmitted('unavailable', `No server responded (${outcome.reason}).`, true);
   }
-  if (outcome.status === 200) return outcome.body as unknown as ConnectionAdmission;
-  const detail = `Halos rejected the gateway (${outcome.body['code']}).`;
+  if (outcome.isOk) return outcome.body as ConnectionAdmission;
+  const detail = `Halos rejected the gateway (${outcome.body.code}).`;
   return notAdmitted('gateway_rejected', detail, false);
 }

@@ -15,8 +15,13 @@
  *
  * Once the user has a new token, the client of a placeholder session is told to start a new one.
  */
+
 import type { IncomingMessage } from 'node:http';
-import type { CallerConnection, UserToken } from '#client/admissions/connection-types.js';
+import type {
+  CallerConnection,
+  ConnectionAdmission,
+  UserToken,
+} from '#client/admissions/connection-types.js';
 import { BoundedCache } from '#runtime/collections/bounded-cache.js';
 import { type Clock, repeat } from '#runtime/time/clock.js';
 import type { Admission } from '../admission/admission.js';
@@ -24,7 +29,7 @@ import type { Pass } from '../admission/pass.js';
 import type { UserServerSettings } from '../config/upstream-settings.js';
 import { Rejection } from '../errors.js';
 import { Upstream } from '../http/upstream.js';
-import type { ConnectionAdmission, ConnectionClient } from './connection-client.js';
+import type { ConnectionClient } from './connection-client.js';
 import {
   announceTools,
   CONNECT_TOOL,

@@ -14,7 +14,6 @@ import { decisions } from '#actors/decisions/contract.js';
 import { gateways } from '#actors/gateways/contract.js';
 import type { Admission } from '#client/admissions/admission-types.js';
 import {
-  CONNECTION_PATH,
   CONNECTION_STATUSES,
   type ConnectionAccess,
   type ConnectionRequest,
@@ -64,7 +63,7 @@ export const connectionRoute = (kinds: readonly CredentialKind[]) =>
     operationId: 'admitConnection',
     summary: 'Admit a caller to an MCP server with `mcp:use`, and get its user’s access token',
     method: 'POST',
-    path: CONNECTION_PATH,
+    path: '/api/v1/admissions/connection',
     callers: ['gateway'],
     repeat: 'safe',
     isFrequent: true,

@@ -7,9 +7,10 @@
  * have had a hook call since. This holds for resumed sessions, parallel sub-agents and several
  * gateways. Bounds: `MARKS_MAX` marks, and `REPORTS_MAX` reports in flight.
  */
+
 import type { Caller } from '#client/admissions/admission-types.js';
-import type { ServerAccess } from '#client/transport/server-access.js';
-import { ServerCalls } from '#client/transport/server-calls.js';
+import { type BodyOf, operation } from '#client/api/operations.js';
+import type { ServerCalls } from '#client/transport/server-calls.js';
 import { isCodingAgent } from '#coding-agents/names.js';
 import type { ConversationItem } from '#coding-agents/parts/gateway.js';
 import { ALL_GATEWAY_PARTS } from '#coding-agents/registry/gateway.js';
@@ -42,16 +43,16 @@ interface ToolResult {
   readonly isHooked: boolean;
 }
 
-/** Sends one report to the server. Never rejects. */
-export type Reporter = (results: object) => Promise<unknown>;
+type Report = BodyOf<'POST /api/v1/hooks/checks'>;
 
-export function reporter(access: ServerAccess, clock: Clock): Reporter {
-  const calls = new ServerCalls(access, clock);
-  return (results) =>
-    calls.post('/api/v1/hooks/checks', {
-      body: JSON.stringify(results),
+/** Sends one report to the server. Never rejects. */
+export type Reporter = (results: Report) => Promise<unknown>;
+
+export function reporter(calls: ServerCalls): Reporter {
+  return (body) =>
+    calls.call(operation('POST /api/v1/hooks/checks', { body }), {
       withinMs: REPORT_MS_MAX,
-      isValidBody: () => true,
+      isValidBody: ({ missing }) => typeof missing === 'boolean',
     });
 }
 
@@ -100,7 +101,7 @@ export class HookWatch {
   }
 
   /** Sends a report. A lost one is not repeated, because the next results cause another. */
-  private async report(results: object): Promise<void> {
+  private async report(results: Report): Promise<void> {
     if (this.reports >= REPORTS_MAX) return;
     this.reports += 1;
     await this.send(results);
@@ -109,8 +110,14 @@ export class HookWatch {
 }
 
 /** Returns who would run the hook. Only the server knows whether a workload has opted in. */
-function hookOwnerOf({ device, user, agent, workload, chain = [] }: Caller): object | undefined {
-  if (workload !== undefined) return chain.length === 1 ? { workload, agent } : undefined;
+function hookOwnerOf({
+  device,
+  user,
+  agent,
+  workload,
+  chain = [],
+}: Caller): Omit<Report, 'session' | 'withinMs'> | undefined {
+  if (workload !== undefined) return agent && chain.length === 1 ? { workload, agent } : undefined;
   return device && user && isCodingAgent(agent) ? { device, user, agent } : undefined;
 }
 

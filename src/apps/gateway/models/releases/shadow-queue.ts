@@ -6,6 +6,7 @@
 
 import { Pool } from 'undici';
 import { findCredentials } from '#audit/masking/credentials.js';
+import { serializedOperation } from '#client/api/serialized.js';
 import { fromJson, isRecord } from '#runtime/json.js';
 import { type Random, uuidV7 } from '#runtime/random.js';
 import type { Clock } from '#runtime/time/clock.js';
@@ -32,7 +33,7 @@ export interface Sample {
 export class ShadowQueue {
   readonly counts = { sent: 0, dropped: 0, withheld: 0, failed: 0 };
   private readonly pool: Pool;
-  private readonly path: string;
+  private readonly pathPrefix: string;
   private queued = 0;
   private queuedBytes = 0;
 
@@ -44,7 +45,7 @@ export class ShadowQueue {
   ) {
     const { origin, pathname } = new URL(settings.url);
     this.pool = new Pool(origin, POOL_OPTIONS);
-    this.path = `${pathname.replace(/\/+$/, '')}/api/v1/shadow-jobs`;
+    this.pathPrefix = pathname.replace(/\/+$/, '');
   }
 
   sample(request: Pick<ModelRequest, 'endpoint' | 'body' | 'isStream'>): Sample | undefined {
@@ -89,9 +90,10 @@ export class ShadowQueue {
         this.counts.withheld += 1;
         return;
       }
+      const { method, url } = serializedOperation('POST /api/v1/shadow-jobs', job);
       const { statusCode, body: receipt } = await this.pool.request({
-        method: 'POST',
-        path: this.path,
+        method,
+        path: this.pathPrefix + url,
         headers: {
           authorization: `Bearer ${this.settings.token}`,
           'content-type': 'application/json',
