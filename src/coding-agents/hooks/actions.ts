@@ -27,6 +27,8 @@ export const ARGS_MAX = 900;
 export const COMMAND_BYTES_MAX = 64 * 1024;
 /** `PATH_MAX` on Linux. */
 export const PATH_LENGTH_MAX = 4_096;
+/** The most variables that a call may assign or export. Each assignment copies them. */
+export const ASSIGNED_MAX = 1_000;
 
 /**
  * One thing that a tool call does. The resource's type follows from the action. The other fields
@@ -54,6 +56,15 @@ export interface LocalCall {
 
 /** A call that cannot be evaluated. The message tells the model what to change. */
 export class UnusableCall extends Error {}
+
+export function requireFewVariables(count: number): void {
+  if (count <= ASSIGNED_MAX) return;
+  throw new UnusableCall(`it sets more than ${ASSIGNED_MAX} variables: split it up`);
+}
+
+export function tooDeep(): UnusableCall {
+  return new UnusableCall('the command is nested too deeply: simplify it');
+}
 
 /** Returns the size and digest that stand in for file contents, which never leave the device. */
 export function summaryOf(content: string): string {

@@ -14,6 +14,7 @@ import { looksGenerated } from './generated.js';
 import { jobTemporary } from './job-paths.js';
 import { isRooted, usualSpelling } from './paths.js';
 import { isWithin, pathFacts, type Roots } from './places.js';
+import { requireTracked } from './too-many.js';
 import type { Loss, LossDetails, Workspace } from './workspace.js';
 
 export type { Change, Loss, Repositories, Workspace } from './workspace.js';
@@ -48,7 +49,7 @@ interface Path {
 export type Directories = ReadonlyMap<string, Path>;
 
 /** A limit is needed because every relative `cd` can double the number of possible directories. */
-const DIRECTORIES_MAX = 128;
+export const DIRECTORIES_MAX = 128;
 const DEVICE = String.raw`/dev/(?:null|zero|u?random|tty|std(?:in|out|err)|fd/\d+)`;
 /**
  * Matches devices such as `/dev/null`, which need no action. Windows has `nul` in every directory.
@@ -132,6 +133,13 @@ export class Files {
 
   exists(path: Text): boolean {
     return this.resolved(path, this.directories).some(({ value }) => this.paths.exists(value));
+  }
+
+  /** Whether the text is short enough for a path, once steps such as `./` are removed. */
+  canBePath({ value }: Text): boolean {
+    return [...this.directories.keys()].every(
+      (directory) => this.paths.spelled(value, directory).length <= PATH_LENGTH_MAX,
+    );
   }
 
   /** Adds a read, or a write that keeps the file's content. */
@@ -394,6 +402,7 @@ export class Files {
 
   /** Returns the absolute path that the text has in each of the directories `from`. */
   private resolved({ value, computed }: Text, from: Directories): Path[] {
+    if (computed) requireTracked(value);
     const { home } = this.workspace;
     const slashed = this.paths.isWindows ? value.replaceAll('\\', '/') : value;
     const path = slashed.replace(/^~([\w.-]*)(?=\/|$)/, (_, user: string) =>

@@ -8,7 +8,7 @@ import { UNKNOWN_PROGRAM } from '../shell/programs.js';
 import { shellCall } from '../shell/shell.js';
 import { wordSet } from '../targets/options.js';
 import { wordsIn } from '../targets/scripts.js';
-import { ActionList, type LocalAction, PATH_LENGTH_MAX, UnusableCall } from './actions.js';
+import { ActionList, type LocalAction } from './actions.js';
 import { Files, type Text, type Workspace } from './files.js';
 
 /** Names are compared as lowercase words, so `filePath` is `file path`. */
@@ -62,14 +62,9 @@ function commandActions(input: JsonObject, isShell: boolean, workspace: Workspac
   if (words.length === 0) return [];
   const [directory] = textsAt(input, /^(?:cwd|directory|working ?dir(?:ectory)?)$/);
   const source = directory ? `cd ${quoted(directory)} && ${command}` : command;
-  try {
-    const { actions } = shellCall(source, workspace, 'either');
-    // A command for a debugger or a database need not be valid in a shell.
-    return actions.filter(({ resource }) => isShell || resource !== UNKNOWN_PROGRAM);
-  } catch (error) {
-    if (isShell || !(error instanceof UnusableCall)) throw error;
-    return [];
-  }
+  const { actions } = shellCall(source, workspace, 'either');
+  // A command for a debugger or a database need not be valid in a shell.
+  return actions.filter(({ resource }) => isShell || resource !== UNKNOWN_PROGRAM);
 }
 
 function fileActions(operation: Operation, input: JsonObject, workspace: Workspace): LocalAction[] {
@@ -77,8 +72,9 @@ function fileActions(operation: Operation, input: JsonObject, workspace: Workspa
   const files = new Files(workspace, actions);
   const pathsAt = (key: RegExp): Text[] =>
     textsAt(input, key)
-      .filter((value) => value.length <= PATH_LENGTH_MAX / 2 && !/^$|\n|^\w{2,}:/.test(value))
-      .map((value) => ({ value, computed: false }));
+      .filter((value) => !/^$|\n|^\w{2,}:/.test(value))
+      .map((value) => ({ value, computed: false }))
+      .filter((path) => files.canBePath(path));
   const [content] = textsAt(input, operation === 'write' ? /^(?:content|text)$/ : /^content$/);
   const appends = input['mode'] === 'append';
   for (const path of pathsAt(PATH_KEY)) {

@@ -3,6 +3,7 @@
  * database client gets, inline source code, and an MCP tool's arguments. Script files are not read.
  */
 import type { JsonObject } from '#audit/format/canonical-json.js';
+import { DEPTH_MAX } from '#audit/format/format.js';
 import { isRecord } from '#runtime/json.js';
 import type { Statement } from './facts.js';
 
@@ -29,7 +30,7 @@ const PATTERNS: readonly (readonly [Statement, RegExp])[] = [
   ['truncate', /\btruncate\s+["`\w]/i],
   ['delete', /\bdelete\s+from\b|\bdetach\s+delete\b|\.(?:deleteMany|remove)\(/i],
 ];
-const UPDATE = /\bupdate\s+\S{1,128}\s+set\b/i;
+const UPDATE = /\bupdate\s+\S+\s+set\b/i;
 
 /** Programs that take source code as an argument or on standard input. */
 const INTERPRETER =
@@ -92,10 +93,8 @@ const INERT = /'[^']*(?:'|$)|--.*|\/\*(?!!)[\s\S]*?(?:\*\/|$)|\bas\s+(\$\w*\$)[\
 /** `TRUNCATE` as a privilege, or as the event of a trigger. */
 const TRUNCATE_AS_NAME = /\btruncate\s+(?:on|or)\b/gi;
 /** Drops a partition, or a column without the optional word `COLUMN`. */
-const ALTER_DROP = /\balter\s+table\s+\S{1,128}\s+drop\s+(\w*)/gi;
+const ALTER_DROP = /\balter\s+table\s+\S+\s+drop\s+(\w*)/gi;
 const HOLDS_NO_DATA = /^(?:constraint|check|index|key|primary|foreign)$/i;
-/** Enough for `{ params: { statements: [{ sql }] } }`. */
-const ARGUMENT_DEPTH_MAX = 4;
 
 /** The statements in the arguments of an MCP tool, whose name has the form `SERVER/TOOL`. */
 export function statementsInArguments(tool: string, input: JsonObject): Statement[] {
@@ -109,7 +108,8 @@ export function statementsInArguments(tool: string, input: JsonObject): Statemen
         (!isSearch && QUERY_KEY.test(key) && isQuery(value.replace(INERT, ' ')));
       return isSql ? [value] : [];
     }
-    if (depth >= ARGUMENT_DEPTH_MAX) return [];
+    // The server rejects arguments that are nested more deeply.
+    if (depth >= DEPTH_MAX) return [];
     if (Array.isArray(value)) return value.flatMap((item) => textsIn(key, item, depth + 1));
     const entries = isRecord(value) ? Object.entries(value) : [];
     return entries.flatMap(([name, inner]) => textsIn(name, inner, depth + 1));

@@ -3,7 +3,9 @@
  * whatever options come between the words. A *carrier* is a program that runs another command, such
  * as `ssh` or `npm run`, and that command's subcommands count too.
  */
+import { tooDeep, UnusableCall } from './actions.js';
 import { SUBCOMMANDS_MAX } from './facts.js';
+import type { Text } from './files.js';
 
 const names = (text: string): ReadonlySet<string> => new Set(text.split(' '));
 
@@ -12,8 +14,13 @@ const names = (text: string): ReadonlySet<string> => new Set(text.split(' '));
  * `az keyvault secret show`.
  */
 const WORDS_MAX = 4;
-/** The most nested carriers, as in `ssh host docker exec web php artisan migrate`. */
-const CARRIERS_MAX = 6;
+/**
+ * The most nested carriers, as in `ssh host docker exec web php artisan migrate`. Each has up to
+ * three subcommands, which fit into `SUBCOMMANDS_MAX` together with those of the innermost command.
+ */
+export const CARRIERS_MAX = 12;
+/** The most commands inside one carrier. Each way to read an unknown option counts. */
+export const CARRIED_MAX = 10_000;
 const WORD = /^[A-Za-z][\w:.-]{0,63}$/;
 
 interface Options {
@@ -117,9 +124,35 @@ const SHORT_DRY_RUN = ['git clean', 'git push', 'git rm', 'git prune', 'make', '
  * a command that it runs, such as `manage.py flush` for `python manage.py flush`.
  */
 export function subcommandsOf(program: string, args: readonly string[]): string[] {
-  const found = new Set<string>();
-  addSubcommands(program, args, found, 0);
-  return [...found].slice(0, SUBCOMMANDS_MAX);
+  return [...new Set(commandsOf(program, args).flat())];
+}
+
+/**
+ * Splits a command's subcommands, `all`, into groups that each fit into an action. A long script
+ * behind a carrier needs several. Each command of the script stays together with its carriers,
+ * because rules combine the two, such as `ssh` and `rm`.
+ */
+export function subcommandGroups(
+  program: string,
+  args: readonly Text[],
+  all: readonly string[],
+): (readonly string[])[] {
+  if (all.length <= SUBCOMMANDS_MAX) return [all];
+  const words = args.map(({ value }) => value);
+  const groups: string[][] = [];
+  for (const command of commandsOf(program, words)) {
+    const joined = [...new Set([...(groups.at(-1) ?? []), ...command])];
+    if (groups.length > 0 && joined.length <= SUBCOMMANDS_MAX) groups[groups.length - 1] = joined;
+    else groups.push([...new Set(command)]);
+  }
+  return groups;
+}
+
+/** Returns the subcommands of the program, and of each command that it carries. */
+function commandsOf(program: string, args: readonly string[]): string[][] {
+  const commands: string[][] = [];
+  addCommands(program, args, [], commands);
+  return commands;
 }
 
 /** Whether the hook knows this program's options, as it does for common tools such as `git`. */
@@ -150,36 +183,44 @@ export function isDryRun(
 /**
  * Adds the program and each prefix of its operands: `git`, `git stash`, `git stash pop`. It reads
  * the arguments twice, because an unknown option may or may not take a value. For a carrier,
- * `starts` collects where the inner command may begin, which is then added recursively.
+ * `starts` collects where the inner command may begin, which is then added recursively. Each entry
+ * of `commands` begins with the subcommands of the `carriers` around it.
  */
-function addSubcommands(
+function addCommands(
   name: string,
   args: readonly string[],
-  found: Set<string>,
-  depth: number,
+  carriers: readonly (readonly string[])[],
+  commands: string[][],
 ): void {
-  if (found.size >= SUBCOMMANDS_MAX || (depth > 0 && !WORD.test(name))) return;
-  found.add(name);
+  if (carriers.length > CARRIERS_MAX) throw tooDeep();
+  const own = [...carriers.flat(), name];
+  if (commands.push(own) > CARRIED_MAX) {
+    throw new UnusableCall(`it passes on more than ${CARRIED_MAX} commands: split it up`);
+  }
   const program = name.replace(/^python[\d.]+$/, 'python');
-  const starts = new Set<number>();
+  /** By position, the subcommands that lead to the inner command. */
+  const starts = new Map<number, readonly string[]>();
   for (const takesValue of [false, true]) {
     const operands = operandIndexes(args, OPTIONS.get(program), takesValue);
+    const prefixes = [name];
     let prefix = program;
     for (const [count, at] of operands.slice(0, WORDS_MAX).entries()) {
       const start = operands[count + (CARRIERS.get(prefix) ?? Number.NaN)];
       const isNamesake = TASK_RUNNERS.has(prefix) && SYSTEM_PROGRAMS.has(args[at] ?? '');
-      if (start !== undefined && !isNamesake) starts.add(start);
+      if (start !== undefined && !isNamesake) starts.set(start, [...prefixes]);
       if (!WORD.test(args[at] ?? '')) break;
       prefix = `${prefix} ${args[at]}`;
-      found.add(prefix);
+      prefixes.push(prefix);
+      own.push(prefix);
     }
   }
-  for (const start of depth < CARRIERS_MAX ? starts : []) {
+  for (const [start, carrier] of starts) {
     const rest = args.slice(start);
     for (const words of TAKES_SOURCE.has(program) ? commandsIn(rest.join(' ')) : [rest]) {
       const at = words.findIndex((word) => !/^\w+=/.test(word));
       const inner = words[at]?.replace(/^.*\/|@.*$/gs, '') ?? '';
-      addSubcommands(inner, words.slice(at + 1), found, depth + 1);
+      if (!WORD.test(inner)) continue;
+      addCommands(inner, words.slice(at + 1), [...carriers, carrier], commands);
     }
   }
 }
@@ -207,6 +248,6 @@ function operandIndexes(
  * contributes only its subcommands.
  */
 function commandsIn(source: string): string[][] {
-  const commands = source.replace(/["']/g, '').split(/[;&|\n]+/, SUBCOMMANDS_MAX);
+  const commands = source.replace(/["']/g, '').split(/[;&|\n]+/);
   return commands.map((command) => command.trim().split(/\s+/));
 }

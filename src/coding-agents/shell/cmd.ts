@@ -3,11 +3,10 @@
  * POSIX equivalent, such as `rm -r` for `rd /s`, and passed to a `Runner`, so that one policy
  * covers both. Nothing is executed.
  */
-import { PATH_LENGTH_MAX } from '../hooks/actions.js';
 import type { Text } from '../hooks/files.js';
 import { concat, either, flat, mapped, opaque, type Value } from './powershell/values.js';
 import { type Runner, requireDepth } from './runner.js';
-import { known, unknown } from './variables.js';
+import { guessesOf, known, requireSmallValue, unknown } from './variables.js';
 import { environmentVariable, nativeArgument, windowsProgram, withSlashes } from './windows.js';
 import { requireFewArguments } from './words.js';
 
@@ -103,11 +102,12 @@ class Reader {
     const isEcho = step.operator === '|' && /^@?echo$/i.test(step.words[0] ?? '');
     this.input = isEcho ? [this.value(step.words.slice(1).join(' '))] : [];
     for (const [operator, target] of step.redirects) {
-      const path = mapped(this.value(target), withSlashes);
-      if (/^nul$/i.test(path.value)) continue;
-      if (operator === '<') files.add('file:read', path, { printed: pipe.isPrinted });
-      else if (operator.endsWith('>>')) files.add('file:write', path);
-      else files.addOverwrite(path);
+      for (const path of flat([mapped(this.value(target), withSlashes)])) {
+        if (/^nul$/i.test(path.value)) continue;
+        if (operator === '<') files.add('file:read', path, { printed: pipe.isPrinted });
+        else if (operator.endsWith('>>')) files.add('file:write', path);
+        else files.addOverwrite(path);
+      }
     }
   }
 
@@ -215,11 +215,8 @@ class Reader {
       return ['printenv', ...words.map((one) => one.toUpperCase())].map(known);
     const key = name.toUpperCase();
     const assigned = this.value(value ?? '');
-    const isSmall = assigned.value.length <= PATH_LENGTH_MAX;
-    this.variables.set(
-      key,
-      either([this.value(`%${key}%`), isSmall ? assigned : opaque()], `$${key}`),
-    );
+    requireSmallValue(assigned);
+    this.variables.set(key, either([this.value(`%${key}%`), assigned], `$${key}`));
     this.runner.flow.export(key, [assigned]);
     return [known('export'), known(key)];
   }
@@ -234,6 +231,7 @@ class Reader {
       const name = part.slice(1, -1).toUpperCase();
       return this.variables.get(name) ?? environmentVariable(name, this.runner.flow.workspace);
     });
+    this.runner.flow.work.spendOnWords(flat(parts).flatMap(guessesOf));
     return concat(parts);
   }
 }

@@ -59,11 +59,8 @@ const KEEPS_CONTENT = new Map([
 /** Marks a path on another machine, which can be anywhere. */
 const REMOTE = { computed: true, guesses: ['$(remote)'] };
 const ASSIGNED = /^(-{0,2}[\w.-]+)=(.*)$/s;
-/**
- * Longer arguments, such as base64, are treated as data. Otherwise one that exceeds
- * `PATH_LENGTH_MAX` would block the call.
- */
-const GUESSED_LENGTH_MAX = PATH_LENGTH_MAX / 4;
+/** A shorter argument is within `PATH_LENGTH_MAX` in any usual directory, and needs no check. */
+const SHORT_LENGTH_MAX = PATH_LENGTH_MAX / 4;
 
 /** Whether a command deletes single files, or whole directory trees. */
 export function deletionOf(program: string, args: readonly Text[]): 'file' | 'tree' | undefined {
@@ -182,7 +179,7 @@ function addUploads(args: readonly Text[], files: Files): void {
     const isBody = /^(?:-[a-zA-Z]*[dF]|--(?:data|data-binary|form|json))$/.test(option);
     const body = isBody ? /^(?:[\w[\]-]+=)?@([^;]+)/.exec(value)?.[1] : undefined;
     const path = /^(?:-[a-zA-Z]*T|--upload-file)$/.test(option) ? value : body;
-    if (path && path !== '-' && path.length <= GUESSED_LENGTH_MAX) {
+    if (path && path !== '-' && !isData({ value: path, computed }, files)) {
       files.add('file:read', { value: path, computed }, { printed: true });
     }
   }
@@ -216,9 +213,14 @@ export function addIfPath(text: Text, files: Files): void {
   if (isPath(text, files)) files.add('file:read', text);
 }
 
+/** Whether an argument, such as base64, is too long to name a file. */
+function isData(text: Text, files: Files): boolean {
+  return text.value.length > SHORT_LENGTH_MAX && !files.canBePath(text);
+}
+
 function isPath(text: Text, files: Files): boolean {
   const { value } = text;
-  if (value === '' || value.length > GUESSED_LENGTH_MAX || /\n|:\/\//.test(value)) return false;
+  if (value === '' || /\n|:\/\//.test(value) || isData(text, files)) return false;
   if (/^(?:~|\.{0,2}\/|[A-Za-z]:[\\/])/.test(value)) return true;
   return (/[./]/.test(value) && !/\s/.test(value)) || files.exists(text);
 }

@@ -27,7 +27,8 @@ import {
   withoutAssigned,
   withVariable,
 } from './variables.js';
-import { type Argument, assignedText, type Scope, valuesOf } from './words.js';
+import { type Argument, assignedText, type Scope, stepsOf, valuesOf } from './words.js';
+import type { Work } from './work.js';
 
 interface State {
   readonly variables: Variables;
@@ -55,6 +56,7 @@ export class Flow implements Scope {
   constructor(
     private readonly files: Files,
     readonly workspace: Scope['workspace'],
+    readonly work: Work,
   ) {}
 
   /** Calls `visit` for the children of `node`, each in the state that it runs in. */
@@ -117,7 +119,7 @@ export class Flow implements Scope {
    */
   inOtherShell(work: () => void): void {
     this.isolated(() => {
-      this.variables = mergedVariables(this.variables, new Map());
+      this.allowEmpty();
       work();
     });
   }
@@ -150,6 +152,7 @@ export class Flow implements Scope {
     let all = this.environment;
     for (const one of name === undefined ? [] : prefix) {
       if (one.type !== 'Assignment') continue;
+      this.work.spend(all.size);
       all = withValues(all, one.name, assignedText(one, this).flatMap(possibleValues));
     }
     return all;
@@ -157,6 +160,7 @@ export class Flow implements Scope {
 
   /** Exports a variable. Without `texts`, its value is unknown. */
   export(name: string, texts: readonly Text[]): void {
+    this.work.spend(this.environment.size);
     this.environment = withValues(this.environment, name, texts.flatMap(possibleValues));
   }
 
@@ -173,6 +177,7 @@ export class Flow implements Scope {
       this.environment = afterLoading(this.environment, source);
     }
     for (const arg of exports || program === 'unset' ? args : []) {
+      this.work.spend(this.environment.size);
       const own = exports ? this.variables.get(arg.value) : known('');
       if (own !== undefined && NAME.test(arg.value)) this.export(arg.value, [own]);
       else this.environment = withAssignments(this.environment, [arg]);
@@ -191,6 +196,7 @@ export class Flow implements Scope {
   }
 
   private assign(name: string, texts: readonly Text[]): void {
+    this.spendOnCopy();
     const isUnstable = this.functionDepth === 0 && this.unstable.has(name);
     if (this.functionDepth > 0) this.unstable.add(name);
     this.variables = withVariable(this.variables, name, oneOf(name, isUnstable ? [] : texts));
@@ -217,7 +223,7 @@ export class Flow implements Scope {
     const required: Node[] = [];
     for (const [at, command] of commands.entries()) {
       visit(command);
-      possible = possible === undefined ? this.state : merged(possible, this.state);
+      possible = possible === undefined ? this.state : this.merged(possible, this.state);
       const target = this.targets.get(command);
       // In `a || cd b && c`, `c` also runs without the `cd`.
       if (operators[at] !== '&&' || operators[at - 1] === '||') {
@@ -240,6 +246,7 @@ export class Flow implements Scope {
   }
 
   private loop(node: SyntaxNode, source: string, visitAll: () => void): void {
+    this.work.spend(source.length + this.variables.size);
     this.variables = withoutAssigned(this.variables, source);
     this.branch(() => {
       if (node.type === 'For' || node.type === 'Select') {
@@ -260,7 +267,7 @@ export class Flow implements Scope {
   private definition(visitAll: () => void): void {
     this.branch(() => {
       const before = this.variables;
-      this.variables = mergedVariables(before, new Map());
+      this.allowEmpty();
       this.functionDepth += 1;
       visitAll();
       this.functionDepth -= 1;
@@ -272,7 +279,29 @@ export class Flow implements Scope {
   branch(work: () => void): void {
     const before = this.state;
     work();
-    this.state = merged(before, this.state);
+    this.state = this.merged(before, this.state);
+  }
+
+  /** Adds the possibility that each variable is empty, or has another value. */
+  private allowEmpty(): void {
+    for (const text of this.variables.values()) this.work.spend(stepsOf(known(''), text));
+    this.variables = mergedVariables(this.variables, new Map());
+  }
+
+  private merged(one: State, other: State): State {
+    if (one.variables !== other.variables || one.environment !== other.environment) {
+      this.spendOnCopy();
+    }
+    const isSame = one.directories === other.directories;
+    return {
+      variables: mergedVariables(one.variables, other.variables),
+      environment: mergedEnvironments(one.environment, other.environment),
+      directories: isSame ? one.directories : new Map([...one.directories, ...other.directories]),
+    };
+  }
+
+  private spendOnCopy(): void {
+    this.work.spend(this.variables.size + this.environment.size);
   }
 
   private get state(): State {
@@ -288,13 +317,4 @@ export class Flow implements Scope {
     this.variables = variables;
     this.files.current = directories;
   }
-}
-
-function merged(one: State, other: State): State {
-  const isSame = one.directories === other.directories;
-  return {
-    variables: mergedVariables(one.variables, other.variables),
-    environment: mergedEnvironments(one.environment, other.environment),
-    directories: isSame ? one.directories : new Map([...one.directories, ...other.directories]),
-  };
 }

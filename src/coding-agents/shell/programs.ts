@@ -16,7 +16,7 @@ export function programOf({ value, computed }: Text): string {
   const path = /\.(?:exe|cmd)$/i.test(value) ? windowsProgram(value) : value;
   const name = path.slice(path.lastIndexOf('/') + 1);
   if (name === '' || (computed && /[$`{}(]/.test(name))) return UNKNOWN_PROGRAM;
-  return name.replace(/(?<=.)@[\w.^~-]{1,64}$/, '');
+  return name.replace(/(?<=.)@[\w.^~-]+$/, '');
 }
 
 export function runOf(
@@ -36,8 +36,4 @@ export function requireSize(text: string, bytesMax: number): void {
 
 export function tooLarge(bytesMax: number): UnusableCall {
   return new UnusableCall(`the command is larger than ${bytesMax / 1024} KiB: use a script file`);
-}
-
-export function tooDeep(): UnusableCall {
-  return new UnusableCall('the command is nested too deeply: simplify it');
 }

@@ -6,6 +6,7 @@ import { Targets } from '../targets/targets.js';
 import { Flow } from './flow.js';
 import type { Misreading } from './misread.js';
 import { Pipe } from './pipe.js';
+import type { Work } from './work.js';
 
 /** A reading is one pass over a call in one language. A command behind `ssh` gets its own state. */
 export interface ReadingState {
@@ -17,27 +18,17 @@ export interface ReadingState {
   readonly pipe: Pipe;
   /** Set for the POSIX reading of a call that PowerShell parses completely. */
   readonly misreading: Misreading | undefined;
-  // The total length of the nested scripts so far, which is limited.
-  readonly nested: { length: number };
 }
 
 export function readingState(
   workspace: Workspace,
   actions: ActionList,
+  work: Work,
   misreading?: Misreading,
 ): ReadingState {
   const files = new Files(workspace, actions);
   const git = new GitCommands(files, workspace.repositories ?? assumedRepositories(true));
-  const flow = new Flow(files, workspace);
+  const flow = new Flow(files, workspace, work);
   const targets = new Targets(files, flow);
-  return {
-    actions,
-    files,
-    git,
-    flow,
-    targets,
-    pipe: new Pipe(),
-    misreading,
-    nested: { length: 0 },
-  };
+  return { actions, files, git, flow, targets, pipe: new Pipe(), misreading };
 }

@@ -3,16 +3,16 @@
  * commands. The POSIX reader (`script.ts`) implements it, so all languages yield the same facts.
  */
 
+import { tooDeep } from '../hooks/actions.js';
 import type { Files, Text } from '../hooks/files.js';
 import type { Flow } from './flow.js';
 import type { Pipe } from './pipe.js';
-import { tooDeep } from './programs.js';
 
 /**
  * The nesting limit for wrappers and shells combined. Each level repeats the text of the levels
  * inside it.
  */
-const DEPTH_MAX = 12;
+export const DEPTH_MAX = 12;
 
 export interface Runner {
   readonly files: Files;
@@ -22,8 +22,6 @@ export interface Runner {
   run(words: readonly Text[], key?: object, input?: readonly Text[]): void;
   /** Adds the unknown program. */
   unknown(): void;
-  /** Counts a nested script toward the call's limit. */
-  spend(script: string): void;
 }
 
 export function requireDepth(depth: number): void {

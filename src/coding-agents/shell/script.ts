@@ -18,11 +18,12 @@ import {
   type SyntaxNode,
   type Word,
 } from 'unbash';
-import { summaryOf, UnusableCall } from '../hooks/actions.js';
+import { summaryOf, tooDeep } from '../hooks/actions.js';
 import { commandFacts } from '../hooks/command-facts.js';
 import { type Facts, withoutDefaults } from '../hooks/facts.js';
 import type { Text } from '../hooks/files.js';
-import { subcommandsOf } from '../hooks/subcommands.js';
+import { subcommandGroups, subcommandsOf } from '../hooks/subcommands.js';
+import { requireTracked } from '../hooks/too-many.js';
 import { insideWrapper } from '../targets/environment.js';
 import { readCmd } from './cmd.js';
 import { addFilesOf, addIfPath, deletionOf } from './files.js';
@@ -36,10 +37,11 @@ import { known } from './variables.js';
 import { type Argument, ELIDED, joined, requireFewArguments, valuesOf } from './words.js';
 import { embeddedCommands, innerOf, isEnvironmentSetup } from './wrappers.js';
 
-/** Bounds the work for scripts that run variables, each of which can run others in turn. */
-const NESTED_LENGTH_MAX = 16 * 1024 * 1024;
-/** The least that one nested script counts toward `NESTED_LENGTH_MAX`, however short it is. */
-const NESTED_LENGTH_MIN = 4 * 1024;
+/**
+ * The deepest syntax tree. The parser skips what is nested more deeply, and reports only a syntax
+ * error for it.
+ */
+export const TREE_DEPTH_MAX = 256;
 
 /** A replacement for a range of the source. */
 interface Edit {
@@ -76,6 +78,7 @@ export class Script {
   private readonly edits: Edit[] = [];
   /** The here-documents that a shell runs. They are commands, so an approver must see them. */
   private readonly scripts = new Set<number>();
+  private treeDepth = 0;
 
   constructor(
     private readonly source: string,
@@ -113,7 +116,6 @@ export class Script {
         );
       },
       unknown: () => this.unknown(),
-      spend: (script) => this.countNested(script),
     };
     if (language === 'powershell') return readPowerShell(this.source, runner, mayRunVariables);
     readCmd(this.source, runner, this.isComputed);
@@ -132,7 +134,7 @@ export class Script {
     else if (node.type === 'Redirect') this.redirect(node);
     else if (node.type === 'HereDoc') this.hide(node);
     else if (node.type === 'For') for (const word of node.wordlist ?? []) this.mayBeRead(word);
-    const visit = (child: SyntaxNode): void => this.visit(child);
+    const visit = (child: SyntaxNode): void => this.visitChild(child);
     const visitAll = (): void => void forEachChild(node, visit);
     if (node.type === 'Command') pipe.inCommand(node, () => this.command(node), visitAll);
     else if (node.type === 'Word') pipe.inWord(visitAll);
@@ -140,6 +142,13 @@ export class Script {
     else if (node.type === 'Pipeline' && node.commands.length > 1) {
       pipe.inPipeline(node, this.source, (child) => flow.isolated(() => visit(child)));
     } else flow.follow(node, this.source, visit, visitAll);
+  }
+
+  private visitChild(node: SyntaxNode): void {
+    this.treeDepth += 1;
+    if (this.treeDepth >= TREE_DEPTH_MAX) throw tooDeep();
+    this.visit(node);
+    this.treeDepth -= 1;
   }
 
   /** Expands a simple command's words, adds its actions, and applies its assignments. */
@@ -183,6 +192,7 @@ export class Script {
     if (name === undefined) return;
     requireDepth(outer.depth);
     const { actions, files, flow } = this.state;
+    flow.work.spendOnWords([name, ...args].map(({ value }) => value));
     const program = programOf(name);
     const inner = this.isSetup(program, args) ? undefined : innerOf(program, args);
     const computed = outer.computed || [name, ...args].some((word) => word.computed);
@@ -201,6 +211,7 @@ export class Script {
         const at = inner.options.findIndex(({ value }) => /^(?:-C|-D|--chdir)$/.test(value));
         const directory = at < 0 ? undefined : inner.options[at + 1];
         if (directory !== undefined) files.enter(directory);
+        flow.work.spend(inner.options.length * flow.environment.size);
         const isOpen = outer.isOpen || program === 'xargs';
         flow.inEnvironment(insideWrapper(flow.environment, program, inner.options), () =>
           this.run(inner.command, { ...within, computed: outer.computed || isOpen, isOpen }),
@@ -225,6 +236,7 @@ export class Script {
    */
   private runGuesses(name: Argument, args: readonly Argument[], outer: Outer): void {
     for (const guess of name.guesses ?? []) {
+      requireTracked(guess);
       if (/[$`{}(]/.test(guess)) continue;
       const words = guess
         .match(/\S+/g)
@@ -245,9 +257,9 @@ export class Script {
   }
 
   private runRemote({ host, command, runsInput }: RemoteCall, outer: Outer): void {
-    const { actions, pipe, nested } = this.state;
-    const own = readingState(REMOTE_WORKSPACE, new RemoteActions(host, actions));
-    const there = { ...outer, remote: { ...own, pipe, nested } };
+    const { actions, pipe, flow } = this.state;
+    const own = readingState(REMOTE_WORKSPACE, new RemoteActions(host, actions), flow.work);
+    const there = { ...outer, remote: { ...own, pipe } };
     if (runsInput && this.inputsOf(outer).length > 0) this.runInput(there);
     else this.runArguments(command, there);
   }
@@ -259,8 +271,8 @@ export class Script {
   }
 
   /**
-   * Returns a command's facts. There are several sets for a push of several branches, or if several
-   * targets are possible.
+   * Returns a command's facts. There are several sets for a push of several branches, if several
+   * targets are possible, or if its subcommands do not fit into one.
    */
   private factsOf(name: Argument, args: readonly Argument[], outer: Outer): Facts[] {
     const program = programOf(name);
@@ -282,11 +294,14 @@ export class Script {
       inputs,
     });
     if (!own.dryRun) targets.noteSwitch(own.subcommands ?? [], args, outer.key);
+    const groups = subcommandGroups(program, args, own.subcommands ?? []);
     return all.flatMap((facts) =>
-      reached.map((one) => ({
-        ...withoutDefaults({ ...own, environment, printed, ...facts, ...one }),
-        ...reach,
-      })),
+      reached.flatMap((one) =>
+        groups.map((subcommands) => ({
+          ...withoutDefaults({ ...own, subcommands, environment, printed, ...facts, ...one }),
+          ...reach,
+        })),
+      ),
     );
   }
 
@@ -354,16 +369,10 @@ export class Script {
     language?: Language,
   ): string {
     requireDepth(depth + 1);
-    if (language !== undefined || remote !== undefined) this.countNested(value);
+    if (computed) requireTracked(value);
+    this.state.flow.work.spendOnScript(value);
     const script = new Script(value, remote ?? this.state, depth + 1, computed || this.isComputed);
     return language === undefined ? script.scan() : script.scanAs(language);
-  }
-
-  /** Counts a nested script toward the call's limit, and throws once that is exceeded. */
-  private countNested(script: string): void {
-    this.state.nested.length += Math.max(script.length, NESTED_LENGTH_MIN);
-    if (this.state.nested.length <= NESTED_LENGTH_MAX) return;
-    throw new UnusableCall('it runs too many nested scripts: simplify it');
   }
 
   /** Returns the argument, or a placeholder if it contains file content that was summarized. */

@@ -13,6 +13,7 @@ import {
   COMMAND_BYTES_MAX,
   type LocalAction,
   type LocalCall,
+  tooDeep,
 } from '../hooks/actions.js';
 import type { Workspace } from '../hooks/files.js';
 import { isWindowsPath } from '../hooks/paths.js';
@@ -20,15 +21,16 @@ import { unreportedVariables } from '../targets/programs.js';
 import { Misreading } from './misread.js';
 import { parsePowerShell } from './powershell/parser.js';
 import { mayBePowerShell } from './powershell/signs.js';
-import { requireSize, runOf, tooDeep, UNKNOWN_PROGRAM } from './programs.js';
+import { requireSize, runOf, UNKNOWN_PROGRAM } from './programs.js';
 import { readingState } from './reading-state.js';
 import { Script } from './script.js';
+import { Work } from './work.js';
 
 /** The limit is large, because agents write whole files through here-documents. */
 const SOURCE_BYTES_MAX = 1024 * 1024;
 
 /** The most substitutions open at once, far beyond real commands and their here-documents. */
-const OPEN_MAX = 500;
+export const OPEN_MAX = 500;
 
 export type ShellLanguage = 'posix' | 'powershell' | 'either';
 
@@ -118,7 +120,8 @@ function read(
   misreading?: Misreading,
 ): Reading {
   const actions = new ActionList();
-  const command = scan(new Script(source, readingState(workspace, actions, misreading), 0, false));
+  const state = readingState(workspace, actions, new Work(), misreading);
+  const command = scan(new Script(source, state, 0, false));
   return { actions: actions.all, command };
 }
 

@@ -2,14 +2,19 @@
  * The variables that a POSIX command line assigns itself. A value is either `known`, or `unknown`
  * with guesses of the forms that it can take at run time.
  */
+import { COMMAND_BYTES_MAX, requireFewVariables, UnusableCall } from '../hooks/actions.js';
 import type { Text } from '../hooks/files.js';
+import { TOO_MANY } from '../hooks/too-many.js';
 
-/** Variables beyond these limits are unknown, which bounds the cost of `A=$A$A` and of branches. */
-const VARIABLES_MAX = 64;
-const VALUE_LENGTH_MAX = 1_024;
-const GUESSES_MAX = 16;
+/** The most values of one text. A loop can list as many as a command can have arguments. */
+export const GUESSES_MAX = 1_000;
+/** Each variable that may be empty doubles the guesses. Up to this many, all are kept. */
+const COMBINATIONS_MAX = 16;
 /** Comparing longer guesses for each part of a text would take quadratic time. */
 const COMPARED_LENGTH_MAX = 256;
+/** Matches what stands for an unknown part in a guess. */
+const PLACEHOLDER = /\$(?:\([^$)]*\)|\{[^$}]*\}|\w+|[@*])/g;
+const ASSIGNMENT = /\b(\w+)\+?=/g;
 
 /** Never changed in place, so that a branch can keep the earlier state without a copy. */
 export type Variables = ReadonlyMap<string, Text>;
@@ -23,8 +28,46 @@ export function known(value: string): Text {
  * empty.
  */
 export function unknown(value: string, guesses: readonly string[] = [value, '']): Text {
-  const distinct = value.length > COMPARED_LENGTH_MAX ? guesses : [...new Set(guesses)];
-  return { value, computed: true, guesses: distinct.length > GUESSES_MAX ? [value] : distinct };
+  const distinct = value.length > COMPARED_LENGTH_MAX ? guesses : representatives(guesses);
+  const isTracked =
+    distinct.length <= GUESSES_MAX &&
+    distinct.reduce((sum, { length }) => sum + length, 0) <= COMMAND_BYTES_MAX &&
+    !distinct.includes(TOO_MANY);
+  return { value, computed: true, guesses: isTracked ? distinct : [TOO_MANY] };
+}
+
+/**
+ * Removes duplicates, and thins out many guesses that differ only in which unknown parts are empty.
+ * Three of those remain, which show where a path can lead: the one with the fewest unknown parts,
+ * the one with the most, and the one with the fewest that starts with an unknown part.
+ */
+function representatives(guesses: readonly string[]): string[] {
+  const distinct = [...new Set(guesses)];
+  if (distinct.length <= COMBINATIONS_MAX) return distinct;
+  if (distinct.includes(TOO_MANY)) return [TOO_MANY];
+  const byKnownText = new Map<string, string[]>();
+  for (const guess of distinct) {
+    const text = guess.replace(PLACEHOLDER, '');
+    const forms = byKnownText.get(text) ?? [];
+    forms.push(guess);
+    byKnownText.set(text, forms);
+  }
+  return [...byKnownText.values()].flatMap((forms) => {
+    forms.sort((one, other) => one.length - other.length);
+    const unrooted = forms.findIndex((form) => form.startsWith('$'));
+    return forms.filter((_, at) => at === 0 || at === unrooted || at === forms.length - 1);
+  });
+}
+
+/** Whether the text has more possible values than `GUESSES_MAX`, or larger ones. */
+export function isUntracked({ guesses }: Text): boolean {
+  return guesses?.[0] === TOO_MANY;
+}
+
+/** Bounds the cost of `A=$A$A`. No command could use a larger value. */
+export function requireSmallValue({ value }: Text): void {
+  if (value.length <= COMMAND_BYTES_MAX) return;
+  throw new UnusableCall(`a variable is larger than ${COMMAND_BYTES_MAX / 1024} KiB: use a file`);
 }
 
 export function guessesOf({ value, guesses }: Text): readonly string[] {
@@ -40,28 +83,31 @@ export function oneOf(name: string, texts: readonly Text[]): Text {
 }
 
 export function withVariable(variables: Variables, name: string, text: Text): Variables {
-  if (variables.size >= VARIABLES_MAX && !variables.has(name)) return variables;
-  const isLong = guessesOf(text).some(({ length }) => length > VALUE_LENGTH_MAX);
-  return new Map(variables).set(name, isLong ? oneOf(name, []) : text);
+  requireSmallValue(text);
+  const all = new Map(variables).set(name, text);
+  requireFewVariables(all.size);
+  return all;
 }
 
 /** The variables after a branch that may or may not have run. */
 export function mergedVariables(one: Variables, other: Variables): Variables {
   if (one === other) return one;
-  const names = [...new Set([...one.keys(), ...other.keys()])].slice(0, VARIABLES_MAX);
-  const textIn = (variables: Variables, name: string): Text =>
-    variables.get(name) ?? oneOf(name, []);
-  return new Map(
-    names.map((name) => [name, oneOf(name, [textIn(one, name), textIn(other, name)])]),
-  );
+  const all = new Map<string, Text>();
+  for (const name of new Set([...one.keys(), ...other.keys()])) {
+    const first = one.get(name) ?? oneOf(name, []);
+    const second = other.get(name) ?? oneOf(name, []);
+    all.set(name, first === second ? first : oneOf(name, [first, second]));
+  }
+  return all;
 }
 
 /**
  * Makes every variable that `source` may assign unknown, for code that runs repeatedly or later.
  */
 export function withoutAssigned(variables: Variables, source: string): Variables {
-  const isAssigned = (name: string): boolean =>
-    source.includes(`${name}=`) || source.includes(`${name}+=`);
-  const assigned = [...variables.keys()].filter(isAssigned);
-  return assigned.reduce((all, name) => withVariable(all, name, oneOf(name, [])), variables);
+  const all = new Map(variables);
+  for (const [, name = ''] of source.matchAll(ASSIGNMENT)) {
+    if (all.has(name)) all.set(name, oneOf(name, []));
+  }
+  return all;
 }

@@ -10,12 +10,22 @@ import { ARGS_MAX, PATH_LENGTH_MAX, UnusableCall } from '../hooks/actions.js';
 import type { Text, Workspace } from '../hooks/files.js';
 import { jobPath } from '../hooks/job-paths.js';
 import { windowsFolder } from '../hooks/paths.js';
-import { guessesOf, known, unknown, type Variables } from './variables.js';
+import { TOO_MANY } from '../hooks/too-many.js';
+import {
+  GUESSES_MAX,
+  guessesOf,
+  isUntracked,
+  known,
+  unknown,
+  type Variables,
+} from './variables.js';
+import type { Work } from './work.js';
 
 /** What words are expanded with. */
 export interface Scope {
   readonly workspace: Workspace;
   readonly variables: Variables;
+  readonly work: Work;
 }
 
 /** An expanded word. `pos` and `end` locate its word in the source. */
@@ -26,8 +36,12 @@ export interface Argument extends Text {
 
 /** Stands in for the commands of a substitution, which are evaluated separately. */
 export const ELIDED = '…';
+/** As long as a whole command may be. */
+const TEXT_LENGTH_MAX = 1024 * 1024;
+/** The most combinations of two texts' guesses that are built, before `unknown` thins them out. */
+const PRODUCT_MAX = 4 * GUESSES_MAX;
 const SIMPLE_BRACES = /^\{[^{}$`'"\\]*,[^{}$`'"\\]*\}$/;
-const SHORT_OPTIONS = /^-[A-Za-z]{2,16}$/;
+const SHORT_OPTIONS = /^-[A-Za-z]{2,}$/;
 
 /** Marks where the shell splits an unquoted variable. No argument can contain it. */
 const SPLIT = '\0';
@@ -62,6 +76,7 @@ function fieldsOf({ parts, value }: Word, scope: Scope): Text[] {
   return joined(parts, scope, true).flatMap((text) => {
     if (!text.value.includes(SPLIT)) return text;
     const fields = text.value.split(SPLIT).filter(Boolean);
+    scope.work.spendOnWords(fields);
     return fields.map((field) => (text.computed ? unknown(field, [field]) : known(field)));
   });
 }
@@ -72,16 +87,35 @@ export function joined(parts: readonly WordPart[], scope: Scope, splits = false)
   for (const part of parts) {
     const endings = alternatives(part, scope, splits);
     requireFewArguments(texts.length * endings.length);
+    for (const start of texts) {
+      for (const ending of endings) scope.work.spend(stepsOf(start, ending));
+    }
     texts = texts.flatMap((start) => endings.map((ending) => concatenated(start, ending)));
   }
   return texts;
 }
 
+/** Returns the cost of `concatenated`. */
+export function stepsOf(start: Text, ending: Text): number {
+  const added = guessesOf(ending).reduce((sum, { length }) => sum + 1 + length, 0);
+  return areCombined(start, ending) ? guessesOf(start).length * added : added;
+}
+
+/** Whether the guesses of two texts are few enough to combine. */
+function areCombined(start: Text, ending: Text): boolean {
+  if (isUntracked(start) || isUntracked(ending)) return false;
+  // A text that is longer than a path is nearly always data, and its guesses would be costly.
+  if (start.value.length + ending.value.length > PATH_LENGTH_MAX) return false;
+  return guessesOf(start).length * guessesOf(ending).length <= PRODUCT_MAX;
+}
+
 export function concatenated(start: Text, ending: Text): Text {
   const value = start.value + ending.value;
+  if (value.length > TEXT_LENGTH_MAX) {
+    throw new UnusableCall('a string is larger than 1 MiB: use a file');
+  }
   if (!start.computed && !ending.computed) return known(value);
-  // A longer text is no path, and its guesses would be costly.
-  if (value.length > PATH_LENGTH_MAX) return unknown(value, [value]);
+  if (!areCombined(start, ending)) return unknown(value, [TOO_MANY]);
   const guesses = guessesOf(start).flatMap((one) => guessesOf(ending).map((other) => one + other));
   return unknown(value, guesses);
 }

@@ -6,8 +6,14 @@
  * unknown name is left out instead, because most hosts are not production. The two are separate, so
  * that these names do not affect rules on `targets`.
  */
-import { DESTINATION_KIND, TARGET_NAMES_MAX, VARIABLE_LENGTH_MAX } from '../hooks/facts.js';
+import {
+  DESTINATION_KIND,
+  TARGET_NAMES_MAX,
+  UNKNOWN,
+  VARIABLE_LENGTH_MAX,
+} from '../hooks/facts.js';
 import type { Text } from '../hooks/files.js';
+import { hasTooMany } from '../hooks/too-many.js';
 import { possibleValues } from './environment.js';
 import {
   connectionsOf,
@@ -26,7 +32,7 @@ import { type Invocation, PACKAGE_RUNNERS, runnerOperands, toolOf } from './tool
 export interface CommandContext {
   /** The program as it was written, such as `./bin/restart`. */
   readonly path: string;
-  /** The fact `variables`. */
+  /** Each `NAME=value` that the command line sets. */
   readonly variables: readonly string[];
   readonly variable: VariableLookup;
   /** Such as `gcloudProject=shop`: those of its `targets` that have no fact of their own. */
@@ -51,8 +57,6 @@ const CHANGES = wordSet(`restart reload stop scale reset seed drop delete purge 
 /** Words that show a script to run on the device, as in `./bin/server --prod`. */
 const RUNS_LOCALLY = wordSet(`start serve server dev watch preview configure bundle package
   esbuild webpack rollup vite`);
-/** The most words of a command that count as names. Further ones are data. */
-const WORDS_MAX = 8;
 
 /** Returns entries such as `host=db.example.com`, `app=shop` or a plain name. */
 export function destinationsOf(written: Invocation, context: CommandContext): string[] {
@@ -69,7 +73,9 @@ export function destinationsOf(written: Invocation, context: CommandContext): st
     entry.length <= VARIABLE_LENGTH_MAX &&
     NAME.test(entry.replace(DESTINATION_KIND, '')) &&
     !LOOPBACK.test(entry);
-  return fitting([...new Set(all)].filter(isUsable), TARGET_NAMES_MAX);
+  const usable = [...new Set(all)].filter(isUsable);
+  const isCut = all.some(hasTooMany);
+  return fitting(isCut ? [UNKNOWN, ...usable] : usable, TARGET_NAMES_MAX);
 }
 
 /**
@@ -149,7 +155,7 @@ function scriptNamesOf(invocation: Invocation, path: string): string[] {
   const [first = ''] = operands(args);
   const name = isFile ? program : first.slice(first.lastIndexOf('/') + 1);
   const names = [name, ...wordsOf(args)].filter(
-    (one) => one.length <= VARIABLE_LENGTH_MAX && NAME.test(one),
+    (one) => hasTooMany(one) || (one.length <= VARIABLE_LENGTH_MAX && NAME.test(one)),
   );
   const words = names.flatMap(wordsIn);
   if (purpose !== 'other' || words.some((word) => CHANGES.has(word))) return names;
@@ -165,6 +171,5 @@ function wordsOf(args: readonly Text[]): string[] {
   return args
     .flatMap(possibleValues)
     .map((word) => word.replace(/^--settings=.*\.|^[\w-]+=|^--(?=prod(?:uction)?$)/, ''))
-    .filter((word) => PLAIN_WORD.test(word))
-    .slice(0, WORDS_MAX);
+    .filter((word) => PLAIN_WORD.test(word) || hasTooMany(word));
 }

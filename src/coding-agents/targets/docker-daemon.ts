@@ -25,6 +25,8 @@ export interface DaemonSettings {
   readonly variable: VariableLookup;
   /** The text of a file in Docker's settings directory. */
   readonly fileText: (name: string) => string | undefined;
+  /** False if a limit has kept a file from being read. */
+  readonly isComplete: () => boolean;
 }
 
 /** Sees the commands of one call in their order. */
@@ -32,7 +34,8 @@ export class DockerDaemons {
   /** An earlier command of the call has selected a daemon. */
   private hasSwitched = false;
 
-  mayBeRemote({ program, args }: Invocation, { variable, fileText }: DaemonSettings): boolean {
+  mayBeRemote({ program, args }: Invocation, settings: DaemonSettings): boolean {
+    const { variable, fileText, isComplete } = settings;
     if (!CLIENTS.has(program)) return false;
     const words = args.map(({ value }) => value);
     this.hasSwitched ||= SWITCH.test(words.slice(0, 4).join(' '));
@@ -47,6 +50,7 @@ export class DockerDaemons {
       ...ADDRESS_VARIABLES.flatMap(variable),
       ...contexts.map((name) => addressOfContext(name, fileText)),
     ];
+    if (!isComplete()) return true;
     return addresses.some((address) => address === undefined || !OWN_ADDRESS.test(address));
   }
 }

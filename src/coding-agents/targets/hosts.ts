@@ -5,6 +5,7 @@
  */
 import type { Text } from '../hooks/files.js';
 import { isDatabaseClient } from '../hooks/sql.js';
+import { hasTooMany, TOO_MANY } from '../hooks/too-many.js';
 import { remoteCallOf } from '../shell/ssh.js';
 import { possibleValues } from './environment.js';
 import { optionArguments, wordSet } from './options.js';
@@ -48,8 +49,6 @@ export const REMOTE_PATH = /^(?!-)(?:[^\s/:@]+@)?([^\s/:@]{2,}):/;
  */
 const ADDRESS = /^(?:[\w+:]+:\/\/)?(?:.*@)?([\w.-]+)(?::\d+)?(?:\/([\w-]*)|,|$)/s;
 const VARIABLE = /^(?:\w+:\/\/)?(?:[\w.-]+@)?\$\{?(\w+)/;
-/** Longer than any connection string. */
-const ADDRESS_LENGTH_MAX = 2_048;
 
 export function isPlatform(program: string): boolean {
   return PLATFORM_OPTIONS.has(program);
@@ -91,7 +90,7 @@ function addressesOf({ program, args }: Invocation): Text[] {
     return args
       .filter(({ value }, at) => /^(?:https?:\/\/|\$)/.test(value) && !isData(args[at - 1]?.value))
       .map(({ guesses, ...text }) => ({
-        guesses: guesses?.filter((one) => /^https?:/.test(one)),
+        guesses: guesses?.filter((one) => /^https?:/.test(one) || hasTooMany(one)),
         ...text,
       }));
   }
@@ -138,7 +137,8 @@ export function isAddressVariable(name: string): boolean {
 
 /** The host, and a database's name, but never a user, a password or a web page's path. */
 export function ofAddress(address: string): string[] {
-  if (address.length > ADDRESS_LENGTH_MAX || /^(?:unix|file|sqlite):/.test(address)) return [];
+  if (hasTooMany(address)) return [TOO_MANY];
+  if (/^(?:unix|file|sqlite):/.test(address)) return [];
   // Parameters can hold a password too.
   const [start = ''] = /^https?:\/\/[^/?#]*|^[^?;]*/.exec(address) ?? [];
   // The cut may have been inside a password, whose first part would then look like a host.

@@ -45,8 +45,6 @@ const ELSEWHERE = wordSet(`ssh turso pscale neonctl snowsql bq wp cockroach dopp
   --defaults-extra-file --login-path`);
 const HOST_OPTIONS = ['-h', '-H', '-S', '--host', '--hostname', '--server'];
 const TEST_NAME = /(?:^|[^a-z])test(?:[^a-z]|$)/i;
-/** Longer than any connection string. A longer value, such as a key, is not searched. */
-const VALUE_LENGTH_MAX = 2_048;
 
 export interface DatabaseSettings {
   readonly job: JobWorkspace;
@@ -139,7 +137,7 @@ function variablesIn({ job, environment, dotenv }: DatabaseSettings): Entry[] {
 }
 
 function hostsOfVariable([name, value]: Entry): string[] {
-  if (value === '' || value.length > VALUE_LENGTH_MAX) return [];
+  if (value === '') return [];
   // A task of Make or npm can start Docker itself.
   if (name === 'DOCKER_HOST') return OWN_ADDRESS.test(value) ? [] : [UNKNOWN];
   const url = DATABASE_URL.exec(value)?.[1];
@@ -150,7 +148,6 @@ function hostsOfVariable([name, value]: Entry): string[] {
 }
 
 function hostsOfArgument({ value, computed }: Text): string[] {
-  if (value.length > VALUE_LENGTH_MAX) return [];
   const url = DATABASE_URL.exec(value)?.[1];
   if (url !== undefined) return hostsOfUrl(url);
   const host = /^-h(\S+)$|(?:^| )host(?:addr)?=(\S+)/.exec(value);

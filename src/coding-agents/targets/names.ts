@@ -6,15 +6,16 @@
  */
 import { TARGET_NAMES_MAX, UNKNOWN, VARIABLE_LENGTH_MAX } from '../hooks/facts.js';
 import type { Text } from '../hooks/files.js';
+import { hasTooMany } from '../hooks/too-many.js';
 import { known } from '../shell/variables.js';
-import { variablesOf, withAssignments } from './environment.js';
+import { assignmentsOf, withAssignments } from './environment.js';
 import { flag, ownArguments, wordSet } from './options.js';
 import { type Script, scriptOf, wordsIn } from './scripts.js';
 import { type Invocation, type Source, toolOf } from './tools.js';
 
 /** What is selected for a command. Each lookup returns every possible value, and empty is unset. */
 export interface Selection {
-  /** The fact `variables`. */
+  /** Each `NAME=value` that the command line sets. */
   readonly variables: readonly string[];
   /** The value that the agent passes on, unless the command line replaces it. */
   inherited(name: string): string;
@@ -59,6 +60,11 @@ export function isName(text: string): boolean {
   return text.length <= VARIABLE_LENGTH_MAX && NAME.test(text);
 }
 
+/** Whether the text is a name, or may be one that a limit hides. */
+function mayBeName(text: string): boolean {
+  return text.length > VARIABLE_LENGTH_MAX || hasTooMany(text) || NAME.test(text);
+}
+
 /** What rules see: each name in lower case, and its words. Beyond `countMax`, they are unknown. */
 export function namesAndWords(names: readonly string[], countMax: number): string[] {
   const all = [...names.map((name) => name.toLowerCase()), ...names.flatMap(wordsIn)];
@@ -67,14 +73,14 @@ export function namesAndWords(names: readonly string[], countMax: number): strin
 
 /** Cuts a list to `countMax` names, with the unknown name in place of the rest. */
 export function fitting(names: string[], countMax: number): string[] {
-  return names.length <= countMax ? names : [UNKNOWN, ...names.slice(0, countMax - 1)];
+  return names.length <= countMax ? names : [...new Set([UNKNOWN, ...names])].slice(0, countMax);
 }
 
 function toolTargets({ program, args: all }: Invocation, selection: Selection): string[] {
   const { sources = [], options = [] } = toolOf(program) ?? {};
   const args = ownArguments(all);
   const stages = entriesOf(selection.variables).filter(
-    ([name, value]) => STAGE.test(name) && !BUILD_MODES.has(name) && isName(value),
+    ([name, value]) => STAGE.test(name) && !BUILD_MODES.has(name) && mayBeName(value),
   );
   return [
     ...sources.flatMap((source) => selection.selected(source, { program, args })),
@@ -112,7 +118,7 @@ function scriptTargets(invocation: Invocation, selection: Selection): string[] |
   // Sourcing a file usually sets up the shell.
   if (!changes && (program === 'source' || program === '.')) return undefined;
   const readsArguments = changes || script.isOfProject;
-  const operands = readsArguments ? variablesOf(withAssignments(new Map(), args)) : [];
+  const operands = readsArguments ? assignmentsOf(withAssignments(new Map(), args)) : [];
   const replaced = new Set(entriesOf(operands).map(([name]) => name));
   const entries = [
     ...entriesOf(selection.variables).filter(([name]) => !replaced.has(name)),
@@ -122,7 +128,7 @@ function scriptTargets(invocation: Invocation, selection: Selection): string[] |
   const named = [
     ...entries.flatMap(([name, value]) => variableTargets(name, value, script, selection)),
     ...(readsArguments && script.purpose !== 'development' ? optionValues(args, options) : []),
-  ].filter((one) => one === UNKNOWN || isName(one));
+  ].filter((one) => one === UNKNOWN || mayBeName(one));
   const all = [...named, ...script.words];
   if (!changes) return all.length > 0 || entries.some(isKubeconfig) ? all : undefined;
   const inherited = [...SELECTORS]

@@ -2,7 +2,7 @@
 import { UNKNOWN } from '../hooks/facts.js';
 import type { Text } from '../hooks/files.js';
 import { known } from '../shell/variables.js';
-import { possibleValues } from './environment.js';
+import { possibleValues, withoutStart } from './environment.js';
 
 /** The words of a text, which can span lines. */
 export function wordSet(text: string): ReadonlySet<string> {
@@ -36,7 +36,7 @@ export function optionArguments(args: readonly Text[], names: readonly string[])
     return {
       value: value.slice(start),
       computed,
-      guesses: guesses?.map((one) => one.slice(start)),
+      guesses: guesses?.map((one) => withoutStart(one, start)),
     };
   });
 }

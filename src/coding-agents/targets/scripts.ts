@@ -28,8 +28,8 @@ const VALUED = wordSet('-C -f -d -c -e -r -k --directory --file --import --requi
 const SWITCHES = wordSet('-d -e -r -k');
 const HAS_SWITCHES = /^(?:g?make|(?:ba|z)?sh)$/;
 const PLAIN_WORD = /^[A-Za-z][\w:-]{0,63}$/;
-/** The most operands that can be names. Further ones are data. */
-const OPERANDS_MAX = 4;
+/** How many leading operands can tell what a script is for. */
+const VERB_OPERANDS_MAX = 4;
 
 const DEPLOYS = /^(?:(?:re|un)?deploy|release|rollout|promote|provision|apply|destroy|teardown)$/;
 const MIGRATES = /^(?:migrate|migrations?|rollback)$/;
@@ -70,9 +70,11 @@ export function scriptOf({ program, args }: Invocation): Script {
   const [file = '', ...rest] = runsFile || isRunner ? operands : [program, ...operands];
   const name = file.slice(file.lastIndexOf('/') + 1);
   const isOfProject = isRunner || runsFile || FRAMEWORKS.has(name) || SCRIPT_FILE.test(name);
-  const plain = rest.slice(0, OPERANDS_MAX).filter((one) => PLAIN_WORD.test(one));
+  const plain = rest.filter((one) => PLAIN_WORD.test(one));
   // For any other program, `migrations` is a folder.
-  const verbs = plain
+  const verbs = rest
+    .slice(0, VERB_OPERANDS_MAX)
+    .filter((one) => PLAIN_WORD.test(one))
     .slice(0, 2)
     .filter((one) => isOfProject || REPORTS.has(one) || !one.endsWith('s'));
   const purpose = purposeOf([name, ...verbs]);
@@ -89,7 +91,7 @@ function optionWords(args: readonly Text[]): string[] {
     if (/^-[de]$/.test(args[at - 1]?.value ?? '')) return value;
     return /^--(?:[\w-]+=|(?=prod(?:uction)?$))(.+)/.exec(value)?.[1] ?? [];
   });
-  return words.filter((one) => PLAIN_WORD.test(one)).slice(0, OPERANDS_MAX);
+  return words.filter((one) => PLAIN_WORD.test(one));
 }
 
 /**

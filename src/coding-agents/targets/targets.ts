@@ -6,38 +6,41 @@
  * *switch*, such as `kubectl config use-context`, changes the target of the call's later commands.
  * It can fail, so the earlier target stays possible unless `&&` joins the commands.
  */
-import { type Facts, UNKNOWN } from '../hooks/facts.js';
+import { type Facts, TARGET_NAMES_MAX, UNKNOWN } from '../hooks/facts.js';
 import type { Files, Text } from '../hooks/files.js';
 import { isWindowsPath, windowsFolder } from '../hooks/paths.js';
+import { hasTooMany } from '../hooks/too-many.js';
 import type { JobWorkspace } from '../hooks/workspace.js';
 import type { Flow } from '../shell/flow.js';
 import { known } from '../shell/variables.js';
 import { DockerDaemons, withUnknownHost } from './docker-daemon.js';
 import {
+  assignmentsOf,
   bounded,
   INHERITED,
   LOADED,
   possibleValues,
   SELECTORS,
+  VALUES_MAX,
   valuesIn,
   variablesOf,
 } from './environment.js';
 import { currentContextIn, namespaceIn } from './kubeconfig.js';
 import { DOTENV_FILES, LocalDatabases } from './local-database.js';
-import { isName, namedNamespaces, type Selection } from './names.js';
+import { fitting, isName, namedNamespaces, type Selection } from './names.js';
 import { flag, ownArguments } from './options.js';
 import { targetsOf } from './programs.js';
 import { reachOf, type SimpleCommand } from './reach.js';
 import type { Invocation, Source } from './tools.js';
 
 /** Bounds the reads of one call. People list a file for each cluster in `KUBECONFIG`. */
-const FILES_MAX = 64;
+export const FILES_MAX = 256;
 /**
  * Bounds the passes over files. A file has a current context and the namespaces of a few others.
  */
 const SELECTIONS_MAX = 4 * FILES_MAX;
 /** Bounds the work for each later command. Beyond it, what the files select is unknown. */
-const SWITCHES_MAX = 64;
+export const SWITCHES_MAX = 64;
 /**
  * Bounds the characters in all paths that one call looks up, because each command can search
  * a long `KUBECONFIG`. Beyond it, what the files select is unknown.
@@ -45,6 +48,8 @@ const SWITCHES_MAX = 64;
 const SEARCHED_MAX = 4_000_000;
 /** The fixed cost of looking up a path, in characters. */
 const LOOKUP_COST = 100;
+/** The cost of searching one variable for a target, in the steps of `Work`. */
+const VARIABLE_STEPS = 16;
 /** Keeps a joined path within `PATH_LENGTH_MAX`. */
 const STEP_LENGTH_MAX = 1_024;
 /** Commands that select a context whose name they choose themselves. */
@@ -87,6 +92,8 @@ export class Targets {
   private readonly texts = new Map<string, string | undefined>();
   private readonly daemons = new DockerDaemons();
   private searched = 0;
+  /** A lookup has reached a limit, so that any later target may be incomplete. */
+  private isBeyondLimit = false;
   private databases:
     | { readonly key: readonly unknown[]; readonly found: LocalDatabases }
     | undefined;
@@ -104,7 +111,7 @@ export class Targets {
     let combinations: Facts[] = [{ variables: variablesOf(this.flow.environment) }];
     for (const target of targetsOf(program)) {
       const found = this.possible(target, { program, args });
-      const names = bounded(found.map((one) => (isName(one) ? one : UNKNOWN)));
+      const names = [...new Set(bounded(found).map((one) => (isName(one) ? one : UNKNOWN)))];
       combinations = combinations.flatMap((one) =>
         names.map((name) => ({ [target]: name, ...one })),
       );
@@ -117,15 +124,26 @@ export class Targets {
    */
   reachOf(command: SimpleCommand): Facts {
     const variable = (name: string): string[] => this.variable(name);
-    const reach = reachOf(command, this.selection(), variable);
+    const reach = this.withUnknownBeyondLimit(reachOf(command, this.selection(), variable));
     const { job, home } = this.flow.workspace;
     if (job === undefined) return reach;
     const fileText = (name: string): string | undefined =>
       this.textOf(`${variable('DOCKER_CONFIG')[0] || `${home}/.docker`}/${name}`);
-    if (this.daemons.mayBeRemote(command, { variable, fileText })) {
+    const isComplete = (): boolean => !this.isBeyondLimit;
+    if (this.daemons.mayBeRemote(command, { variable, fileText, isComplete })) {
       return { ...reach, destinations: withUnknownHost(reach.destinations) };
     }
-    return this.localDatabases(job).isLocal(command) ? { localDatabase: true, ...reach } : reach;
+    const isLocal = this.localDatabases(job).isLocal(command) && isComplete();
+    return isLocal ? { localDatabase: true, ...reach } : reach;
+  }
+
+  /** Adds the unknown target after a limit, because some lookups leave out what is unknown. */
+  private withUnknownBeyondLimit(reach: Facts): Facts {
+    if (!this.isBeyondLimit || reach.targets === undefined) return reach;
+    return {
+      ...reach,
+      targets: fitting([...new Set([...reach.targets, UNKNOWN])], TARGET_NAMES_MAX),
+    };
   }
 
   private localDatabases(job: JobWorkspace): LocalDatabases {
@@ -142,9 +160,11 @@ export class Targets {
   }
 
   private selection(): Selection {
-    const { environment, workspace } = this.flow;
+    const { environment, work, workspace } = this.flow;
+    const variables = assignmentsOf(environment);
+    work.spend(variables.length * VARIABLE_STEPS);
     return {
-      variables: variablesOf(environment),
+      variables,
       inherited: (name) =>
         valuesIn(environment, name).includes(INHERITED)
           ? (workspace.variable?.(name) ?? UNKNOWN)
@@ -167,7 +187,7 @@ export class Targets {
 
   /** Notes a command that selects the target of later ones. */
   noteSwitch(subcommands: readonly string[], args: readonly Text[], key: object): void {
-    if (this.switches.length > SWITCHES_MAX) return;
+    if (this.exceeds(this.switches.length, SWITCHES_MAX)) return;
     const runs = (pattern: RegExp): boolean => subcommands.some((one) => pattern.test(one));
     if (runs(/^(?:terraform|tofu) workspace (?:select|new)$/)) {
       const paths = this.workspaceFiles(args);
@@ -262,7 +282,7 @@ export class Targets {
 
   /** Applies the earlier switches of a source that do not depend on which file is in use. */
   private afterSwitches(source: Source, before: string[]): string[] {
-    if (this.switches.length > SWITCHES_MAX) return [UNKNOWN];
+    if (this.exceeds(this.switches.length, SWITCHES_MAX)) return [UNKNOWN];
     return this.switches
       .filter(({ target }) => target === source)
       .reduce(
@@ -279,9 +299,11 @@ export class Targets {
         home === INHERITED ? '~/.kube/config' : UNKNOWN,
       );
     const lists = orElse(flag(args, '--kubeconfig') ?? this.variable('KUBECONFIG'), usual);
-    return lists.map((list) =>
-      this.maySearch(list.length) ? list.split(separator, FILES_MAX).filter(Boolean) : [UNKNOWN],
-    );
+    return lists.map((list) => {
+      if (!this.maySearch(list.length)) return [UNKNOWN];
+      const paths = list.split(separator).filter(Boolean);
+      return this.exceeds(paths.length, FILES_MAX) ? [UNKNOWN] : paths;
+    });
   }
 
   /** Returns the current context of the first file that has one. */
@@ -319,20 +341,29 @@ export class Targets {
   }
 
   private paths(...steps: readonly string[]): string[] {
-    if (steps.some((one) => one === UNKNOWN || one.length > STEP_LENGTH_MAX)) return [UNKNOWN];
+    const isUnknown = (step: string): boolean =>
+      step === UNKNOWN || hasTooMany(step) || this.exceeds(step.length, STEP_LENGTH_MAX);
+    if (steps.some(isUnknown)) return [UNKNOWN];
     if (!this.maySearch(LOOKUP_COST)) return [UNKNOWN];
     const paths = this.files.after(steps.map(known)) ?? [UNKNOWN];
-    return this.maySearch(paths.join('').length) ? bounded(paths) : [UNKNOWN];
+    const isFew = this.maySearch(paths.join('').length) && !this.exceeds(paths.length, VALUES_MAX);
+    return isFew ? paths : [UNKNOWN];
   }
 
   private maySearch(characters: number): boolean {
     this.searched += characters;
-    return this.searched <= SEARCHED_MAX;
+    return !this.exceeds(this.searched, SEARCHED_MAX);
+  }
+
+  /** Compares a count with its limit, and notes if the count is larger. */
+  private exceeds(count: number, countMax: number): boolean {
+    this.isBeyondLimit ||= count > countMax;
+    return count > countMax;
   }
 
   /** What a file selects after the call's earlier commands. Empty if it selects nothing. */
   private selected(target: Source, path: string): readonly string[] {
-    if (path === UNKNOWN || this.switches.length > SWITCHES_MAX) return [UNKNOWN];
+    if (path === UNKNOWN || this.exceeds(this.switches.length, SWITCHES_MAX)) return [UNKNOWN];
     const parse = target === 'kubeContext' ? currentContextIn : plainNameIn;
     let names: readonly string[] = [this.read(target, path, parse)];
     for (const one of this.switches) {
@@ -350,7 +381,7 @@ export class Targets {
     const text = this.textOf(path);
     if (text === undefined) return UNKNOWN;
     const key = `${subject} ${path}`;
-    if (!this.selections.has(key) && this.selections.size < SELECTIONS_MAX) {
+    if (!this.selections.has(key) && !this.exceeds(this.selections.size + 1, SELECTIONS_MAX)) {
       this.selections.set(key, parse(text));
     }
     return this.selections.get(key) ?? UNKNOWN;
@@ -359,7 +390,7 @@ export class Targets {
   /** Reads a file. Undefined if it cannot be read, or an earlier command of the call changes it. */
   private textOf(path: string): string | undefined {
     if (path === UNKNOWN || !this.files.canInspect(path)) return undefined;
-    if (!this.texts.has(path) && this.texts.size < FILES_MAX) {
+    if (!this.texts.has(path) && !this.exceeds(this.texts.size + 1, FILES_MAX)) {
       this.texts.set(path, this.flow.workspace.readText?.(path));
     }
     return this.texts.get(path);
@@ -399,7 +430,7 @@ function mayHideFlag(program: string, args: readonly Text[]): boolean {
     ({ value, computed, guesses = [] }) =>
       computed &&
       value.startsWith('$') &&
-      (LIST.test(value) || guesses.some((one) => HAS_FLAG.test(one))),
+      (LIST.test(value) || guesses.some((one) => HAS_FLAG.test(one) || hasTooMany(one))),
   );
 }
 

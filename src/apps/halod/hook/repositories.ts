@@ -124,7 +124,8 @@ export class LocalRepositories implements Repositories {
 
   /** Returns the remote branch that a plain `git push` updates, or undefined if that is unclear. */
   pushTarget(directory: string, branch: string): string | undefined {
-    const settings = this.settings(directory) ?? new Map<string, string>();
+    const settings = this.settings(directory);
+    if (settings === undefined) return undefined;
     const mode = settings.get('push.default');
     const hasRefspec = [...settings.keys()].some((key) => key.startsWith('remote.'));
     if (hasRefspec || mode === 'matching') return undefined;

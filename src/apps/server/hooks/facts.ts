@@ -10,6 +10,7 @@ import {
   COMMAND_BYTES_MAX,
   type LocalAction,
   PATH_LENGTH_MAX,
+  UnusableCall,
 } from '#coding-agents/hooks/actions.js';
 import {
   PLACES,
@@ -22,8 +23,10 @@ import {
 import { sqlActionOf } from '#coding-agents/hooks/gateway-calls.js';
 import { readingsOf } from '#coding-agents/hooks/older-devices.js';
 import { type JobFacts, localRequest, withArgumentFacts } from '#coding-agents/hooks/requests.js';
+import { httpProblems } from '#http/problems/problems.js';
 import { listOf, opaque, word, yesOrNo } from '#http/schema/schema.js';
 import type { EntityUid } from '#policy/entity-uid.js';
+import { problemError } from '#runtime/problem.js';
 
 export const project = optional(
   opaque(PATH_LENGTH_MAX, 'The session’s project. Without it, the server infers the facts.'),
@@ -102,11 +105,20 @@ export function requestsOf(
   // A call without actions goes to a gateway, which decides it. Only its SQL is evaluated here.
   const sqlAction = sent.length === 0 ? sqlActionOf(tool, input as JsonObject) : undefined;
   if (sqlAction !== undefined) return { requests: [request(sqlAction)], goesToGateway: true };
-  const actions = withArgumentFacts(sent, input as JsonObject);
-  if (project !== undefined) return { requests: actions.map(request) };
-  const readings = readingsOf(actions, directory);
-  return {
-    requests: readings.map(({ best }) => request(best)),
-    worstCases: readings.map(({ worst }) => request(worst)),
-  };
+  try {
+    const actions = withArgumentFacts(sent, input as JsonObject);
+    if (project !== undefined) return { requests: actions.map(request) };
+    const readings = readingsOf(actions, directory);
+    return {
+      requests: readings.map(({ best }) => request(best)),
+      worstCases: readings.map(({ worst }) => request(worst)),
+    };
+  } catch (error) {
+    if (!(error instanceof UnusableCall)) throw error;
+    // A hook could take an internal error for an outage, and let the call run.
+    throw problemError(
+      httpProblems.validation_failed,
+      `Cannot evaluate the call: ${error.message}.`,
+    );
+  }
 }

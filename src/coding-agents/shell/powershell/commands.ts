@@ -4,6 +4,7 @@
  * "Run" here means adding actions: nothing is executed.
  */
 import type { Text } from '../../hooks/files.js';
+import { requireTracked } from '../../hooks/too-many.js';
 import { addIfPath } from '../files.js';
 import type { Runner } from '../runner.js';
 import { known } from '../variables.js';
@@ -137,6 +138,7 @@ export class Commands {
     this.runner.run([program, ...args], position.key, input);
     // The POSIX reader checks only the deletes of an argument with several values.
     if (!/^\w+-\w+$|^echo$/.test(name)) {
+      for (const { value, computed } of piped) if (computed) requireTracked(value);
       for (const option of args.flatMap((arg) => arg.options ?? [])) addIfPath(option, files);
     }
     const origin = [name, ...args.map(({ value }) => value)].join(' ');

@@ -23,7 +23,7 @@ export function applied(
       return [joinedBy(right[0]?.value ?? '', left)];
     case '-f': {
       if (first === undefined || first.computed) return [opaque()];
-      const parts = first.value.split(/\{(\d+)[^{}]{0,32}\}/);
+      const parts = first.value.split(/\{(\d+)(?:[^\d{}][^{}]*)?\}/);
       return [
         concat(parts.map((one, at) => (at % 2 ? (right[Number(one)] ?? opaque()) : known(one)))),
       ];

@@ -7,8 +7,9 @@
  */
 import { summaryOf } from '../../hooks/actions.js';
 import type { Text } from '../../hooks/files.js';
+import { requireTracked } from '../../hooks/too-many.js';
 import { type Runner, requireDepth } from '../runner.js';
-import { known } from '../variables.js';
+import { guessesOf, known } from '../variables.js';
 import { ELIDED, requireFewArguments } from '../words.js';
 import { type Argument, bind } from './cmdlets.js';
 import { Commands, type Position } from './commands.js';
@@ -81,7 +82,8 @@ class Reader {
   ) {
     requireDepth(depth);
     this.commands = new Commands(runner, variables, ({ value, computed }: Text) => {
-      runner.spend(value);
+      runner.flow.work.spendOnScript(value);
+      if (computed) requireTracked(value);
       // What computes a script may be unknown even where its placeholder names a known variable.
       if (computed && /^\$\S*$/.test(value.trim())) runner.unknown();
       else new Reader(value, runner, variables, computed, depth + 1).read();
@@ -189,8 +191,9 @@ class Reader {
 
   /** Returns a variable's values. Showing a variable prints the files that it was read from. */
   private variable(name: string): Values {
-    const { files, pipe } = this.runner;
+    const { files, flow, pipe } = this.runner;
     const values = this.variables.get(name);
+    flow.work.spendOnWords(flat(values).flatMap(guessesOf));
     // The pipeline as a whole tells whether its items are shown.
     if (!pipe.isPrinted || name === '_' || name === 'psitem') return values;
     for (const path of flat(values).flatMap(({ sources }) => sources ?? [])) {

@@ -2,11 +2,11 @@
  * The lowest layer of the PowerShell parser: a position in the source, with methods to consume
  * text. A syntax error is only noted, so that the rest is still read.
  */
-import { COMMAND_BYTES_MAX } from '../../hooks/actions.js';
-import { tooDeep, tooLarge } from '../programs.js';
+import { COMMAND_BYTES_MAX, tooDeep } from '../../hooks/actions.js';
+import { tooLarge } from '../programs.js';
 
 /** The deepest nesting: far beyond real commands, and well within the stack. */
-const NESTING_MAX = 100;
+export const NESTING_MAX = 100;
 const BLANK = /[^\S\r\n]+|`\r?\n|#[^\r\n]*/y;
 const NEWLINES = /[\r\n]+/y;
 

@@ -24,7 +24,7 @@ const DOUBLE_DOCUMENT_END = /(?<=\n)["“-„]@|\r?\n["“-„]@/y;
  * hook's start.
  */
 const VARIABLE =
-  /\$(?:\{[^}\n]{1,256}\}|[$^?]|[\w\xc0-\u1fff][\w\xc0-\u1fff?]*(?::[\w\xc0-\u1fff?]+)?)/y;
+  /\$(?:\{[^{}\n]+\}|[$^?]|[\w\xc0-\u1fff][\w\xc0-\u1fff?]*(?::[\w\xc0-\u1fff?]+)?)/y;
 const CODE_POINT = /u\{(?:10|0?[\da-f])?[\da-f]{1,4}\}/iy;
 const ESCAPES = { from: '0abefnrtv', to: '\0\x07\b\x1b\f\n\r\t\v' };
 

@@ -3,16 +3,11 @@
  * is a known text, or it is `computed` at run time. A computed value may still have `guesses` of
  * its form, or be one of a few `options`, as after `if ($x) { $a = 'b' }`.
  */
-import { UnusableCall } from '../../hooks/actions.js';
 import type { Text } from '../../hooks/files.js';
-import { guessesOf, known, unknown } from '../variables.js';
+import { TOO_MANY } from '../../hooks/too-many.js';
+import { GUESSES_MAX, guessesOf, known, unknown } from '../variables.js';
 import { concatenated, ELIDED } from '../words.js';
 import type { Span } from './syntax.js';
-
-/** A value with more alternatives is unknown, which bounds the cost of `"$a$a$a"`. */
-const OPTIONS_MAX = 64;
-/** As long as a whole command may be. */
-const LENGTH_MAX = 1024 * 1024;
 
 /** A here-string. Its content stays on the device, unless a shell runs it. */
 export interface Document extends Span {
@@ -48,11 +43,17 @@ export function generated(): Value {
   return unknown(`$(${ELIDED})`, [`$(${ELIDED})`]);
 }
 
+/** A value with more alternatives than `GUESSES_MAX`, which bounds the cost of `"$a$a$a"`. */
+function untracked(): Value {
+  return unknown(TOO_MANY, [TOO_MANY]);
+}
+
 /** One of `values`. `source` is how a command refers to it. */
 export function either(values: readonly Value[], source = `$(${ELIDED})`): Value {
   const options = [...new Set(flat(values))];
   const [first] = options;
-  if (first === undefined || options.length > OPTIONS_MAX) return unknown(source);
+  if (first === undefined) return unknown(source);
+  if (options.length > GUESSES_MAX) return untracked();
   if (options.length === 1) return single(first);
   return { ...unknown(source, options.flatMap(guessesOf)), options };
 }
@@ -74,13 +75,14 @@ export function concat(parts: readonly Value[]): Value {
   if (parts.length === 1 && parts[0] !== undefined) return single(parts[0]);
   let whole: Text = known('');
   let options: Text[] = [whole];
+  let isTracked = true;
   for (const part of parts) {
     const endings = flat([part]);
     whole = concatenated(whole, part);
-    if (whole.value.length > LENGTH_MAX) throw new UnusableCall('a string is larger than 1 MiB');
-    const isFew = options.length * endings.length <= OPTIONS_MAX;
-    options = isFew ? options.flatMap((one) => endings.map((end) => concatenated(one, end))) : [];
+    isTracked &&= options.length * endings.length <= GUESSES_MAX && endings[0]?.value !== TOO_MANY;
+    if (isTracked) options = options.flatMap((one) => endings.map((end) => concatenated(one, end)));
   }
+  if (!isTracked) return { ...whole, options: [untracked()] };
   return options.length > 1 ? { ...whole, options } : whole;
 }
 

@@ -6,17 +6,15 @@
  * and none for `$null`. A value is `known` text, `unknown` if only a run would tell, or `either` if
  * it is one of several alternatives, as after an `if`.
  */
+import { UnusableCall } from '../../hooks/actions.js';
 import type { Workspace } from '../../hooks/files.js';
-import { known, unknown } from '../variables.js';
+import { known, requireSmallValue, unknown } from '../variables.js';
 import { environmentVariable } from '../windows.js';
 import { applied } from './operators.js';
 import { either, type Value } from './values.js';
 
-// These limits bound the cost of `$a += $a` and of branches. Further variables, except predefined
-// ones, and larger values are unknown.
-const VARIABLES_MAX = 128;
-const ITEMS_MAX = 128;
-const VALUE_LENGTH_MAX = 4_096;
+/** The most items of an array, which bounds the cost of `$a = $a, $a`. */
+export const ITEMS_MAX = 10_000;
 const READ_ONLY = /^(?:home|null|true|false|pid)$/;
 const AUTOMATIC = /^(?:[?^$_]|ps\w+|is(?:windows|linux|macos)|lastexitcode|error|host|matches)$/;
 /** Matches an assignment such as `$a =`, `${a} +=` or `$script:a++`: its name and operator. */
@@ -24,8 +22,10 @@ const ASSIGNMENT =
   /\$\{?(?:(?:global|script|local|private):)?([\w:]+)\}?(\s*(?:[-+*/%]|\?\?)?=|\+\+|--)/g;
 
 export class Variables {
-  /** By lowercase name. Never changed in place, so a branch keeps the earlier state for free. */
-  private assigned: ReadonlyMap<string, readonly Value[]> = new Map();
+  /** By lowercase name. */
+  private readonly assigned = new Map<string, readonly Value[]>();
+  /** For each open branch, the values that the variables which it has changed had before it. */
+  private readonly branches: Map<string, readonly Value[]>[] = [];
 
   constructor(private readonly workspace: Workspace) {}
 
@@ -46,12 +46,12 @@ export class Variables {
   set(name: string, values: readonly Value[]): void {
     // After `$home = 'dist'` fails, the script continues with the real home directory.
     if (READ_ONLY.test(name)) return;
-    // The few predefined variables are always tracked, or they would keep their initial values.
-    const isFull = this.assigned.size >= VARIABLES_MAX;
-    if (isFull && !this.assigned.has(name) && !this.isPredefined(name)) return;
-    const isLarge =
-      values.length > ITEMS_MAX || values.some(({ value }) => value.length > VALUE_LENGTH_MAX);
-    this.assigned = new Map(this.assigned).set(name, isLarge ? [unknown(`$${name}`)] : values);
+    if (values.length > ITEMS_MAX) {
+      throw new UnusableCall(`an array has more than ${ITEMS_MAX} items: use a file`);
+    }
+    for (const value of values) requireSmallValue(value);
+    this.noteChange(name, this.get(name));
+    this.assigned.set(name, values);
   }
 
   forget(name: string): void {
@@ -79,10 +79,13 @@ export class Variables {
    * Runs `work` for code that may not run. Afterward, the earlier and later values are possible.
    */
   branch(work: () => void): void {
-    const before = this.assigned;
+    const changed = new Map<string, readonly Value[]>();
+    this.branches.push(changed);
     work();
-    for (const [name, values] of this.assigned) {
-      const earlier = before.get(name) ?? this.initialValue(name);
+    this.branches.pop();
+    for (const [name, earlier] of changed) {
+      const values = this.get(name);
+      this.noteChange(name, earlier);
       // An array that only grew, such as one of arguments, keeps its order.
       const hasGrown = earlier.length > 0 && earlier.every((one, at) => one === values[at]);
       if (!hasGrown) this.set(name, [either([...earlier, ...values], `$${name}`)]);
@@ -95,6 +98,11 @@ export class Variables {
     this.set(name, [either(values, `$${name}`)]);
     work();
     this.set(name, earlier);
+  }
+
+  private noteChange(name: string, earlier: readonly Value[]): void {
+    const changed = this.branches.at(-1);
+    if (changed?.has(name) === false) changed.set(name, earlier);
   }
 
   /** Whether the variable has a known value before the script assigns it, as `$pwd` has. */
