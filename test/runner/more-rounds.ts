@@ -3,6 +3,7 @@ export const MORE_ROUNDS: Readonly<Record<string, Readonly<Record<string, string
   'actors/audit-export/rounds': { ROUNDS: '200' },
   'actors/sessions/rounds.system': { ROUNDS: '12' },
   'apps/server/late-attempts.system': { ROUNDS: '40' },
+  'coding-agents/shell/padding': { ROUNDS: '1000' },
   'faults/model-gateway.system': { ROUNDS: '6' },
   'faults/spend-report.system': { ROUNDS: '12' },
   'faults/short-run.system': { ROUNDS: '30' },

@@ -89,6 +89,7 @@ export const SLOW = [
   'coding-agents/hooks/facts',
   'coding-agents/hooks/tool-calls',
   'coding-agents/literals/request-spelling',
+  'coding-agents/shell/padding',
   'coding-agents/shell/powershell',
   'coding-agents/targets/destinations',
   'coding-agents/targets/targets',

@@ -9,7 +9,7 @@ import { acceptPolicy } from '#policy/policy.js';
 import type { CanonicalRequest } from '#policy/request/request.js';
 import { reported } from '#policy/verdict.js';
 import { STARTER } from '../../fixtures/hooks/starter.js';
-import { matches } from '../../fixtures/match.js';
+import { matches, throwsWith } from '../../fixtures/match.js';
 import { runInProcess } from '../../fixtures/programs/run-in-process.js';
 
 const directory = '/Users/ann/project';
@@ -118,6 +118,14 @@ t.test('for halod 1.1, the server infers whether a loss is unrecoverable', async
     return requestsOf({ type: 'Agent', id: 'a' }, call).requests[0]?.context?.['unrecoverable'];
   };
   t.strictSame(['src/cache.ts', 'dist/app.js'].map(inferred), [true, false]);
+});
+
+t.test('a call of an old halod that is beyond a limit is rejected as invalid', async (t) => {
+  const command = `ssh web ${'sudo '.repeat(20)}reboot`;
+  const actions = [{ action: 'shell:run', resource: 'ssh', command }] as const;
+  throwsWith(t, () => requestsOf({ type: 'Agent', id: 'a' }, { actions, directory }), {
+    code: 'validation_failed',
+  });
 });
 
 t.test('with an old halod, only a command that needs a missing fact asks', async (t) => {

@@ -27,6 +27,8 @@ t.test('a repository is inspected without running what it configures', async (t)
   t.equal(inspect().branch(root), 'fix');
   t.equal(existsSync(join(root, '.git/ran')), false);
   t.equal(new LocalRepositories({ PATH: root }).hasChanges(root, ['untracked'], []), true);
+  t.equal(inspect().pushTarget(root, 'fix'), 'fix');
+  t.equal(new LocalRepositories({ PATH: root }).pushTarget(root, 'fix'), undefined);
 });
 
 t.test('deleting a branch loses only commits that exist nowhere else', async (t) => {
