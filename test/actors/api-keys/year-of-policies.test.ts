@@ -101,7 +101,7 @@ onEachBackend(
   },
   async (one, two, t) => {
     t.comment(`seed ${SEED}`);
-    await two.host.close();
+    await two.close();
     const random = seededRandom(SEED);
     const pick = <Item>(items: readonly Item[]): Item =>
       items[Math.floor(random.fraction() * items.length)]!;
@@ -147,7 +147,7 @@ onEachBackend(
       uncovered += checkCoverage(choices, next, groups);
       const named = new Set(groups.flatMap(({ callers }) => callers));
       const before = await everyLimit();
-      await replica.host.close();
+      await replica.close();
       replica = await replica.another(policyWith(next));
       choices = next;
       await replica.pass(STEP_DAYS * DAY_MS);

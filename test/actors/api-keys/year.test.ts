@@ -157,7 +157,7 @@ class Year {
   /** Usually with another name for the budget, which can be an earlier one. */
   private async restart(): Promise<void> {
     this.budget = this.pick(['keys', 'apps', 'scripts']);
-    await this.replica.host.close();
+    await this.replica.close();
     this.replica = await this.replica.another(policyWith(this.budget));
   }
 
@@ -211,7 +211,7 @@ onEachBackend(
   { actors: ['api-keys', 'budgets', 'agents', 'kill-list'], policy },
   async (one, two, t) => {
     t.comment(`seed ${SEED}`);
-    await two.host.close();
+    await two.close();
     const year = new Year(one);
     for (; year.day <= 365; year.day += STEP_DAYS) {
       await year.step();

@@ -127,7 +127,7 @@ onEachBackend(
       const totals = (await counts())!.tallies.filter(({ rule }) => rule === '');
       const found = Object.fromEntries(totals.map(({ direction, calls }) => [direction, calls]));
       t.strictSame({ stricter: 0, looser: 0, ...found }, expected);
-      await Promise.all([tried, plain, enforced].map(({ host }) => host.close()));
+      await Promise.all([tried, plain, enforced].map((each) => each.close()));
     }
     const events = await one.recorded();
     const recordsOf = (device: string): string[] =>

@@ -88,22 +88,23 @@ t.test('50 parallel hooks rotate once, without waiting, and despite kill -9', as
   await machine.enroll(await enrollmentToken(server, 'ann'));
   const before = { ...machine.identity, rotatedAtMs: 0 };
   writeFileSync(join(machine.path, 'device.json'), JSON.stringify(before));
-  let rotations = 0;
+  // A slow response makes `halod` send further attempts, which share the key of their rotation.
+  const rotations = new Set<unknown>();
   let release = (_isDropped: boolean): void => undefined;
   const held = new Promise<boolean>((resolve) => {
     release = resolve;
   });
   t.teardown(() => release(true));
-  network.fails = (step) => {
+  network.fails = (step, { headers: { 'idempotency-key': key } }) => {
     if (step !== 'response /rotate') return false;
-    rotations += 1;
-    return rotations === 1 && held;
+    const [first] = rotations.add(key);
+    return key === first && held;
   };
   const event = { session_id: 's', cwd: '/', tool_name: 'Bash', tool_input: { command: 'ls' } };
   const hook = () => start(machine, ['hook', 'claude-code'], JSON.stringify(event));
   const hooks = Array.from({ length: 50 }, hook);
   const endings = Promise.all(hooks.map(ended));
-  await eventually(() => rotations > 0, 60_000, 'the rotation');
+  await eventually(() => rotations.size > 0, 60_000, 'the rotation');
   const workers = backgroundProcesses(machine);
   t.ok(workers.length > 0, 'the rotation runs in a process of its own');
   for (const child of hooks.slice(0, 25)) child.kill('SIGKILL');
@@ -123,7 +124,7 @@ t.test('50 parallel hooks rotate once, without waiting, and despite kill -9', as
   await eventually(isRotated, 60_000, 'the resumed rotation');
   await eventually(() => backgroundProcesses(machine).length === 0, 60_000, 'the last process');
   t.equal(await server.authenticate(await machine.token()), 'in');
-  t.equal(rotations, 2, 'one attempt was killed, and one finished it');
+  t.equal(rotations.size, 2, 'one process was killed, and one finished the rotation');
 });
 
 /** The detached processes that this machine's hooks started. */
