@@ -97,7 +97,7 @@ for (const shell of ['posix', 'powershell', 'cmd'] as const) {
         const largest = [1_100, 4_097].findLast(
           (one) => longer(one).join().length < COMMAND_BYTES_MAX,
         );
-        const counts = [9, 33, 129, largest ?? 513];
+        const counts = [9, 33, 300, largest ?? 513];
         const count = counts.find((one) => !isAsStrict(shell, statements, longer(one)));
         return count === undefined ? [] : `${count} times in ${statements.join('; ')}`;
       });
