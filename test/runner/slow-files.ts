@@ -72,6 +72,7 @@ export const SLOW = [
   'apps/halod/coverage',
   'apps/halod/first-advice',
   'apps/halod/hook-job',
+  'apps/halod/hook-outage',
   'apps/halod/hook-usual-paths',
   'apps/halod/setup-trial',
   'apps/halod/update',

@@ -65,16 +65,23 @@ function pointerFacts(pointer: NonNullable<Summary['pointer']>): Fact[] {
   return facts;
 }
 
+function uncheckedFact({ calls, firstAt, lastAt }: NonNullable<Device['unchecked']>): Fact {
+  const what = calls === 1 ? '1 tool call' : `${calls} tool calls`;
+  return ['unchecked', `${what} during outages, from ${firstAt} to ${lastAt}`];
+}
+
 export function deviceText(
   id: string,
   { posture, release, reportedAt, reasons }: Received<typeof devicePosture>,
   facts: Readonly<Record<string, unknown>>,
+  unchecked: Device['unchecked'],
 ): string {
   const verdict = factsText([
     ['device', id],
     ['posture', posture],
     ['release', release],
     ['reported', reportedAt ?? 'never'],
+    ...(unchecked === undefined ? [] : [uncheckedFact(unchecked)]),
     ...reasons.flatMap(({ detail, hint }): Fact[] => [
       ['reason', detail],
       ...(hint === undefined ? [] : [['hint', hint] as const]),

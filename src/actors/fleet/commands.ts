@@ -1,6 +1,7 @@
 /** The `halo fleet` commands, which show devices' posture and versions. */
 
 import { operation } from '#client/api/operations.js';
+import { UNCHECKED_REPORT_KIND, uncheckedCallsIn } from '#coding-agents/unchecked-calls.js';
 import type { Api } from '#command-line/api/api.js';
 import { forDevice } from '#command-line/api/device-name.js';
 import { fetchItems, LIMIT, limitOf, listingText } from '#command-line/api/pages.js';
@@ -9,10 +10,18 @@ import { forKnownUser } from '#command-line/api/unknown-user.js';
 import { parseChoice } from '#command-line/options/option-values.js';
 import type { CommandGroup, CommandOutput, CommandSpec } from '#command-line/program/command.js';
 import { UsageError } from '#command-line/program/exit-codes.js';
+import { bodyOf } from '#http/schema/info.js';
 import { devicesText, deviceText, summaryText } from './cli-output.js';
-import { DEVICE_KIND } from './contract.js';
+import { DEVICE_KIND, KINDS_MAX } from './contract.js';
 import { POINTER_COMMANDS } from './pointer/commands.js';
-import { devicePosture, fleetDevice, fleetSummary, POSTURES, report } from './schemas.js';
+import {
+  devicePosture,
+  fleetDevice,
+  fleetSummary,
+  POSTURES,
+  report,
+  uncheckedCalls,
+} from './schemas.js';
 
 const PAGE_LIMIT_MAX = 500;
 
@@ -70,12 +79,17 @@ async function showDevice(api: Api, id: string): Promise<CommandOutput> {
     devicePosture,
     await api.call('GET /api/v1/devices/{id}/posture', { path }),
   );
-  const request = operation('GET /api/v1/fleet/reports', {
-    query: { kind: DEVICE_KIND, reporter: id },
+  const request = operation('GET /api/v1/fleet/reports', { query: { reporter: id } });
+  const { items } = await fetchItems(api, request, report, {
+    limit: KINDS_MAX,
+    pageLimitMax: KINDS_MAX,
   });
-  const [latest] = (await fetchItems(api, request, report, { limit: 1, pageLimitMax: 1 })).items;
-  const facts = latest?.data ?? {};
-  return { value: { id, ...posture, facts }, text: deviceText(id, posture, facts) };
+  const factsOf = (kind: string) => items.find((one) => one.kind === kind)?.data ?? {};
+  const facts = factsOf(DEVICE_KIND);
+  const total = uncheckedCallsIn(factsOf(UNCHECKED_REPORT_KIND));
+  const unchecked = total && bodyOf(uncheckedCalls)(total);
+  const value = { id, ...posture, facts, ...(unchecked && { unchecked }) };
+  return { value, text: deviceText(id, posture, facts, unchecked) };
 }
 
 export const FLEET_COMMANDS: CommandGroup = {

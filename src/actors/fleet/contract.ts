@@ -30,6 +30,8 @@ export type FleetSummary = Info<typeof fleetSummary>;
 
 /** The kind of report that posture is evaluated on. */
 export const DEVICE_KIND = 'device';
+/** The most kinds of report that one reporter can have. */
+export const KINDS_MAX = 8;
 /** The prefix of a device's `reporter`, followed by the device ID. */
 export const DEVICE_REPORTER = 'device:';
 /** The audience that an agent token needs to report. */

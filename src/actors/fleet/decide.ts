@@ -9,10 +9,13 @@
 import type { OverlaidMap } from '#runtime/collections/overlaid-map.js';
 import { failure, toError } from '#runtime/failure.js';
 import { problemError } from '#runtime/problem.js';
+import { timeText } from '#runtime/time/instant.js';
 import type { EvidenceRecorder } from '#storage/writes/audit-recorder.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
+import type { Device } from '../devices/views/state.js';
 import {
   DEVICE_KIND,
+  KINDS_MAX,
   type PutReport,
   type Report,
   type ReportReceipt,
@@ -24,9 +27,7 @@ import { fleetProblems } from './problems.js';
 import type { ReportRate } from './report-rate.js';
 import type { PostureSettings } from './settings.js';
 import { deviceOf, type FleetState, reportRecord } from './state.js';
-
-/** The most kinds of report that one reporter can have. */
-const KINDS_MAX = 8;
+import { addedCalls, totalIn } from './unchecked-calls.js';
 
 export class FleetDraft implements Snapshot {
   readonly nowMs: number;
@@ -60,14 +61,24 @@ export class FleetDraft implements Snapshot {
     if (kinds > KINDS_MAX) throw problemError(fleetProblems.report_kinds_exceeded);
     const receipt = { reporter, kind, receivedAtMs: this.nowMs };
     const report = { ...receipt, atMs, data: this.services.evidence.maskData(data) };
+    const device = this.state.devices.byId.get(deviceOf(report) ?? '');
+    const unchecked = device && totalIn(report);
+    const added = unchecked ? addedCalls(unchecked, totalIn(this.reports.get(key))) : 0;
+    // A late report must not lower the total, because the next one would repeat audited calls.
+    if (added < 0) return receipt;
+    if (unchecked && added > 0) this.auditUncheckedCalls(device, added, unchecked.lastAtMs);
     this.reports.set(key, report);
     this.kinds.set(reporter, kinds);
     this.accepted.set(key, pending + 1);
     this.unit.append(reportRecord(report, this.unit.format));
-    const device = this.state.devices.byId.get(deviceOf(report) ?? '');
     if (device === undefined) return receipt;
     const latest = this.reports.get(reportKey({ reporter, kind: DEVICE_KIND }));
     return { ...receipt, ...postureOf(this, device, latest) };
+  }
+
+  private auditUncheckedCalls({ id, user }: Device, calls: number, lastAtMs: number): void {
+    const data = { device: id, user, calls, lastAt: timeText(lastAtMs) };
+    this.unit.evidence.record({ kind: 'hook.outage', by: { type: 'device', id }, data });
   }
 
   /**

@@ -23,6 +23,7 @@ import { pointerStatusOf } from './pointer/status.js';
 import { postureOf, type Snapshot } from './posture.js';
 import { factOf } from './rules.js';
 import { MAX_AGE_DEFAULT_MS } from './settings.js';
+import { uncheckedCallsOf } from './unchecked-calls.js';
 
 /** Devices scanned per event-loop iteration, which takes a fraction of a millisecond. */
 const DEVICES_PER_ITERATION = 500;
@@ -156,6 +157,7 @@ function itemOf(at: Snapshot, device: Device): FleetDevice {
   const report = at.state.deviceReports.get(id);
   const { posture, release, reasons } = postureOf(at, device, report);
   const agents = agentsOf(at.state, id);
+  const unchecked = uncheckedCallsOf(at.state, id);
   const item = {
     id,
     user,
@@ -166,6 +168,7 @@ function itemOf(at: Snapshot, device: Device): FleetDevice {
     reasons,
     silent: isSilent(at, report),
     ...(agents.length > 0 && { agents }),
+    ...(unchecked && { unchecked }),
   };
   if (report === undefined) return item;
   const version = versionIn(report);

@@ -5,8 +5,8 @@
  */
 
 import { defineModule } from '#storage/writes/module.js';
+import { fleetAuditEvents } from './audit-events.js';
 import { fleet } from './contract.js';
-import { pointerAuditEvents } from './pointer/audit-events.js';
 import { profilesFile } from './profiles/settings.js';
 import { postureFile } from './settings.js';
 
@@ -14,11 +14,11 @@ export const fleetModule = defineModule({
   contract: fleet,
   settings: [postureFile, profilesFile],
   stored: { journal: ['fleet'] },
-  auditEvents: pointerAuditEvents,
+  auditEvents: fleetAuditEvents,
   // Each write lists the audit events that it records. A sentence instead of a list is the reason
   // why that write needs no audit event.
   writes: {
-    putReport: 'Reports are status, not actions; a decision records the posture that it used.',
+    putReport: ['hook.outage'],
     recordPointer: ['release-pointer.accepted', 'release-pointer.rejected'],
     discardPointerKeys: ['release-pointer.discarded'],
   },

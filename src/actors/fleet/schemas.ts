@@ -142,6 +142,12 @@ const coverage = fields({
   unreported: count('Devices that report no coding agent, as with `halod` before 1.3.'),
 });
 
+export const uncheckedCalls = fields({
+  calls: count('Tool calls that `hooks.onOutage` has allowed unchecked in enforce mode.'),
+  firstAt: time('The first of those calls, on the device’s clock.'),
+  lastAt: time('The last of those calls, on the device’s clock.'),
+});
+
 export const fleetDevice = fields({
   id: name('The device ID.'),
   user: userName(),
@@ -152,6 +158,7 @@ export const fleetDevice = fields({
   reportedAt: optional(time('When the last `device` report was received.')),
   version: optional(name('The daemon version in that report.')),
   agents: optional(array(agentCoverage)),
+  unchecked: optional(uncheckedCalls),
 });
 
 function tally(what: string) {

@@ -32,7 +32,7 @@ import {
   WORKLOAD_OPTIONS,
 } from './device-options.js';
 import { enroll, readable, readToken } from './enroll.js';
-import { HOOK_OPTIONS, hookCommand } from './hook/command.js';
+import { HOOK_OPTIONS, hookCommand, PROBE_OPTIONS, probeCommand } from './hook/command.js';
 import { cleanUpAfter } from './hook/withdrawal.js';
 import type { Host } from './host.js';
 import { workloadToken } from './job/workload-token.js';
@@ -187,6 +187,12 @@ export const COMMANDS: readonly DaemonCommand[] = [
       await cleanUpAfter({ ref, pid: Number(pid) }, device, stateOf(given, host), host);
       return EXIT_DONE;
     },
+  },
+  {
+    name: 'hook-probe <client>',
+    description: 'Detect when a server that has timed out responds again; the hook starts this',
+    options: PROBE_OPTIONS,
+    run: probeCommand,
   },
   {
     name: 'prompt <client>',

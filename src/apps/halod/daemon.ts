@@ -10,7 +10,7 @@
  * agents.
  */
 import { type Console, printable } from '#command-line/program/console.js';
-import { reportCoverage } from './coverage/report.js';
+import { reportCoverage, reportUncheckedCalls } from './coverage/report.js';
 import { surveyAgents } from './coverage/survey.js';
 import type { Device } from './device.js';
 import { collectFacts, type Facts } from './facts.js';
@@ -57,9 +57,25 @@ export class Daemon {
     while (!stop.aborted) await schedule.wait(await this.runOnce(), haveFactsChanged);
   }
 
-  /** Sends one report, without the rest of a round. Returns the failure, if any. */
+  /**
+   * Sends one report, without the rest of a round. Returns the failure, if any. The count of
+   * unchecked tool calls is sent concurrently, so that both requests fit the timeout.
+   */
   async reportOnce(timeoutMs?: number): Promise<CallError | undefined> {
-    this.state.sweep();
+    const { device, state, host } = this;
+    state.sweep();
+    // After a failure, the next report sends the count again.
+    const counting = reportUncheckedCalls(device, { state, host }, timeoutMs).catch(
+      () => undefined,
+    );
+    try {
+      return await this.reportFacts(timeoutMs);
+    } finally {
+      await counting;
+    }
+  }
+
+  private async reportFacts(timeoutMs?: number): Promise<CallError | undefined> {
     const failure = await this.attempt('report', async () => {
       const data = this.facts();
       const contact = await sendReport(this.device, data, this.host, timeoutMs);

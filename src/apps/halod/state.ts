@@ -30,6 +30,7 @@ import { replaceContent } from '#runtime/files/draft.js';
 import { parseJson } from '#runtime/json.js';
 import { delay } from '#runtime/time/clock.js';
 import { type DirectoryLock, lockDirectory } from '#storage/file/directory/directory-lock.js';
+import { attempt } from './attempt.js';
 import { SCRATCH } from './file-names.js';
 import type { Host } from './host.js';
 import type { Posture } from './posture.js';
@@ -74,6 +75,8 @@ const CONTACT = 'status.json';
 const KEY = 'device-key.pem';
 /** Exists while an outage allows tool calls. Hooks create and remove it without the lock. */
 const ALLOWS_OUTAGE = 'hook-allows-outage';
+/** Exists while the policy only observes tool calls. Hooks write it without the lock too. */
+const OBSERVES = 'hook-observes';
 const FACTS = 'facts.d';
 /** The age at which a scratch file is removed. It is longer than any hook runs. */
 const SCRATCH_MS = 900_000;
@@ -198,10 +201,19 @@ export class StateDirectory {
   }
 
   set allowsDuringOutage(allows: boolean) {
-    if (allows === this.allowsDuringOutage) return;
-    const path = join(this.path, ALLOWS_OUTAGE);
-    if (allows) writeFileSync(path, '', { mode: 0o600 });
-    else rmSync(path, { force: true });
+    this.setMarker(ALLOWS_OUTAGE, allows);
+  }
+
+  /** Whether the policy's `hooks.mode` was `observe`, as of the last `saveOutageSettings`. */
+  get isObserving(): boolean {
+    return existsSync(join(this.path, OBSERVES));
+  }
+
+  /** Saves what a hook must know of the policy while it cannot reach the server. */
+  saveOutageSettings(onOutage: string | undefined, isObserving: boolean): void {
+    this.allowsDuringOutage = onOutage === 'allow';
+    // The mode matters only for calls that an outage allows, so a full disk must not block a call.
+    if (onOutage === 'allow') attempt(() => this.setMarker(OBSERVES, isObserving));
   }
 
   /** The last model token of a coding agent, or the token of a job's hook. */
@@ -227,6 +239,13 @@ export class StateDirectory {
     const pem = privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();
     this.write(KEY, pem);
     return pem;
+  }
+
+  private setMarker(name: string, isSet: boolean): void {
+    const path = join(this.path, name);
+    if (isSet === existsSync(path)) return;
+    if (isSet) writeFileSync(path, '', { mode: 0o600 });
+    else rmSync(path, { force: true });
   }
 
   private tryLock(path: string): Promise<DirectoryLock | undefined> {

@@ -71,7 +71,7 @@ export function startProfileRefresh(state: StateDirectory, host: Host, device?: 
   }
 }
 
-function caOption(device: Device | undefined): string[] {
+export function caOption(device: Device | undefined): string[] {
   return device?.caFile === undefined ? [] : ['--ca-file', device.caFile];
 }
 

@@ -75,6 +75,8 @@ export const hook: HookPart = {
   decisionOutput,
   // `claude -p` runs the prompt hook, but does not show its message.
   showsNotices: (_, environment) => !isPrintMode(environment),
+  // Cursor is not known to show a message with a call that it runs.
+  showsCallNotices: (event, environment) => !isCursorEvent(event) && !isPrintMode(environment),
   noticeOutput,
 };
 

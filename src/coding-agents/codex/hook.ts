@@ -4,7 +4,7 @@
  */
 import { requireKnownFormat } from '../hooks/event-format.js';
 import { decisionOutput, noticeOutput } from '../hooks/output.js';
-import type { HookPart, HookProcess, Tool } from '../parts/hook.js';
+import type { HookEvent, HookPart, HookProcess, Tool } from '../parts/hook.js';
 import { FILES } from './files.js';
 import { product } from './product.js';
 import { timeline } from './timeline.js';
@@ -37,10 +37,15 @@ export const hook: HookPart = {
   // Codex cannot parse the denial and runs the tool. On Windows, the shell may change the code.
   needsExitCode: (event, platform) => platform !== 'win32' && event['turn_id'] !== undefined,
   turnStateOf,
-  // `codex exec` runs the prompt hook, but does not show its message.
-  showsNotices: ({ transcript_path: path }) => typeof path !== 'string' || !isExecSession(path),
+  showsNotices: showsMessages,
+  showsCallNotices: showsMessages,
   noticeOutput,
 };
+
+/** `codex exec` runs the hooks, but does not show their messages. */
+function showsMessages({ transcript_path: path }: HookEvent): boolean {
+  return typeof path !== 'string' || !isExecSession(path);
+}
 
 function unlessDeleted(directory: HookProcess['directory']): string | undefined {
   try {

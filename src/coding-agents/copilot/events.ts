@@ -13,6 +13,8 @@ export interface Call {
   readonly atMs: number;
 }
 
+/** The events for which Halos has a hook. */
+const HOOK_EVENTS: readonly unknown[] = ['PreToolUse', 'UserPromptSubmit'];
 /** Maps the tool names of a translated event back to those of Copilot CLI. */
 const OWN_NAMES = new Map([
   ['Bash', process.platform === 'win32' ? 'powershell' : 'bash'],
@@ -34,7 +36,7 @@ const OWN_NAMES = new Map([
  */
 export function isTranslated(event: HookEvent): boolean {
   const isBare = !('transcript_path' in event || 'tool_use_id' in event);
-  return isBare && event['hook_event_name'] === 'PreToolUse' && 'timestamp' in event;
+  return isBare && HOOK_EVENTS.includes(event['hook_event_name']) && 'timestamp' in event;
 }
 
 export function callOf(event: HookEvent): Call {

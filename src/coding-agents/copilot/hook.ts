@@ -74,8 +74,11 @@ export const hook: HookPart = {
   // Copilot CLI runs the tool if it cannot parse a denial, unless the exit code is 2.
   needsExitCode: (_event, _platform, isQuestion) => !isQuestion,
   hidesErrors: true,
-  // Copilot CLI runs the prompt hook, but shows none of its output.
-  showsNotices: () => false,
+  // Copilot CLI shows the progress of a hook only if a shell runs it, and setup uses no shell. But
+  // it shows a prompt hook's error as a warning, and still sends the prompt.
+  showsNotices: (_, environment) => isInteractive(environment),
+  noticeOutput: (text) => `${text}\n`,
+  needsNoticeAsError: true,
 };
 
 /**

@@ -86,6 +86,8 @@ export const hook: HookPart = {
   // The plugin reads standard error too, but only the JSON has the message for the user.
   hidesErrors: true,
   showsNotices: ({ isInteractive }) => isInteractive === true,
+  // Without the field, the session's kind is unknown, and most sessions have a user.
+  showsCallNotices: ({ isInteractive }) => isInteractive !== false,
 };
 
 /** Translates the input of OpenCode 2. Each version ignores the other's name for a file. */

@@ -128,6 +128,10 @@ export interface HookPart {
 
   /** Whether the user of this session would see the prompt hook's message. */
   showsNotices(event: HookEvent, environment: NodeJS.ProcessEnv): boolean;
-  /** The output of the prompt hook that shows this text. */
+  /** Whether the user would see the message of a tool call's hook, given that call's event. */
+  showsCallNotices?(event: HookEvent, environment: NodeJS.ProcessEnv): boolean;
+  /** The output of either hook that shows this text. It neither allows nor stops anything. */
   noticeOutput(text: string): string;
+  /** Whether it shows the prompt hook's message only from standard error, after exit code 2. */
+  readonly needsNoticeAsError?: true;
 }

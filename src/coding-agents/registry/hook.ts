@@ -2,9 +2,9 @@
 import { hook as claudeCode } from '../claude-code/hook.js';
 import { hook as codex } from '../codex/hook.js';
 import { hook as copilot } from '../copilot/hook.js';
-import type { PerAgent } from '../names.js';
+import type { CodingAgent, PerAgent } from '../names.js';
 import { hook as opencode } from '../opencode/hook.js';
-import type { HookPart } from '../parts/hook.js';
+import type { HookEvent, HookPart } from '../parts/hook.js';
 
 export const HOOK_PARTS: PerAgent<HookPart> = {
   'claude-code': claudeCode,
@@ -12,3 +12,14 @@ export const HOOK_PARTS: PerAgent<HookPart> = {
   copilot,
   opencode,
 };
+
+/** Whether another agent has sent the event to this client's hook, whose messages it ignores. */
+export function isFromGuest(
+  client: CodingAgent,
+  event: HookEvent,
+  environment: NodeJS.ProcessEnv,
+): boolean {
+  return Object.entries(HOOK_PARTS).some(
+    ([agent, part]) => agent !== client && part.isGuestEvent?.(event, environment),
+  );
+}

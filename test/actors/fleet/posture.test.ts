@@ -271,3 +271,30 @@ onEachBackend(
     await rejectsWith(t, one.ask(fleet).userPosture('ann'), { code: 'stale' });
   },
 );
+
+onEachBackend(
+  'unchecked tool calls are audited once, whatever reports are repeated or late',
+  WANTED,
+  async (one, two, t) => {
+    const device = await enroll(one);
+    const send = (replica: BackendReplica, calls: unknown, firstAtMs = 1_000) =>
+      report(replica, device, { calls, firstAtMs, lastAtMs: 9_000 }, { kind: 'halod.unchecked' });
+    const listed = async () =>
+      (await two.ask(fleet).devices({ limit: 1, after: 0 })).items[0]?.unchecked;
+    await send(one, 3);
+    await Promise.all([send(one, 5), send(two, 5)]);
+    await send(two, 3);
+    t.strictSame(await listed(), { calls: 5, firstAtMs: 1_000, lastAtMs: 9_000 });
+    await send(one, 5);
+    await send(two, 1, 8_000);
+    t.equal((await listed())?.calls, 1, 'a device that has lost its count begins anew');
+    await send(two, 'many');
+    t.equal(await listed(), undefined);
+    const outages = (await one.recorded()).filter(({ kind }) => kind === 'hook.outage');
+    const data = { device: device.id, user: 'ann', lastAt: '1970-01-01T00:00:09.000Z' };
+    t.strictSame(
+      outages.map((record) => record.data),
+      [3, 2, 1].map((calls) => ({ calls, ...data })),
+    );
+  },
+);

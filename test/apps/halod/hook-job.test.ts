@@ -109,6 +109,37 @@ t.test('a token is reused until shortly before it expires, and by no later job',
   t.strictSame([...exchanges, state.exchanges], [1, 1, 2, 3]);
 });
 
+t.test('the summary of a job claims nothing about calls that it could not check', async (t) => {
+  const { state, inFolder, finish } = await startJob(t);
+  await inFolder('setup', 'claude-code');
+  state.replies['all'] = DOWN;
+  matches(t, await inFolder('hook', 'claude-code'), { exitCode: 0, out: '' });
+  const { exitCode, out } = await finish();
+  t.equal(exitCode, 0);
+  matches(t, out, containing('Allowed unchecked while Halos was unavailable: 1.'));
+  t.equal(
+    out.trim().split('\n').at(-1),
+    'The hook did not stop this job. It is unknown whether the gateway denied any calls. ' +
+      'It is unknown whether the policy allows the unchecked calls.',
+  );
+});
+
+t.test('the probe calls the server as the job, but not after the job has finished', async (t) => {
+  const { home, state, inFolder, finish } = await startJob(t);
+  await inFolder('setup', 'claude-code');
+  const timedOut = join(home, 'job/.halod/hook-timed-out');
+  const endsTimeout = async (): Promise<boolean> => {
+    writeFileSync(timedOut, `${Date.now()}`);
+    matches(t, await inFolder('hook-probe', 'claude-code'), { exitCode: 0, err: '' });
+    return !existsSync(timedOut);
+  };
+  t.ok(await endsTimeout());
+  await finish();
+  const { exchanges } = state;
+  t.notOk(await endsTimeout());
+  t.equal(state.exchanges, exchanges, 'it obtains no new token');
+});
+
 t.test('an outage follows the mode that setup saved', async (t) => {
   for (const [onOutage, exitCode] of [
     ['allow', 0],

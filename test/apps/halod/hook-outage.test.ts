@@ -1,23 +1,10 @@
 /** What counts as an outage for the hook and the token helper. No command is run. */
-import { subscribe, unsubscribe } from 'node:diagnostics_channel';
-import type { ServerResponse } from 'node:http';
-import type { Socket } from 'node:net';
-import { Readable } from 'node:stream';
 import t, { type Test } from 'tap';
 import { WRITE_DEADLINE_MS } from '#runtime/actors/actor.js';
-import { systemClock } from '#runtime/time/clock.js';
 import { selfSigned } from '../../fixtures/http/certificate.js';
 import { matches } from '../../fixtures/match.js';
-import { DEVICE_ID, enrolledAt, serve } from './fixtures/scripted-server.js';
-
-type Reply = (response: ServerResponse) => unknown;
-
-const reply =
-  (status: number, body: string | object, headers = {}): Reply =>
-  (response) =>
-    response.writeHead(status, headers).end(typeof body === 'string' ? body : JSON.stringify(body));
-const problem = (status: number, code: string): Reply =>
-  reply(status, { type: `/docs/errors#${code}`, title: code, code, retryable: status === 503 });
+import { laptop, problem, type Reply, reply } from './fixtures/outage-laptop.js';
+import { enrolledAt, serve } from './fixtures/scripted-server.js';
 
 const FOREIGN: Record<string, Reply> = {
   'an allow-list’s page': reply(403, '<h1>Connect to the VPN</h1>'),
@@ -29,89 +16,6 @@ const FOREIGN: Record<string, Reply> = {
   'a firewall’s 503': reply(503, 'Blocked'),
   'a reset connection': (response) => response.destroy(),
 };
-/** Above this, a timer is a deadline. */
-const PAUSE_MS_MAX = 2_000;
-const TOKEN = ['token', '--agent', 'codex', '--audience', 'halo:gateway'];
-
-/** The sockets of the hook's requests that have not ended. */
-const openRequests = new Set<Socket>();
-
-function onSocket(message: unknown): void {
-  const { socket } = message as { socket: Socket };
-  openRequests.add(socket);
-  socket.once('close', () => openRequests.delete(socket));
-}
-
-subscribe('net.client.socket', onSocket);
-t.teardown(() => void unsubscribe('net.client.socket', onSocket));
-
-async function laptop(t: Test, onOutage = 'allow') {
-  const claims = JSON.stringify({ device: DEVICE_ID, exp: Date.now() / 1_000 + 3_600 });
-  const token = `a.${Buffer.from(claims).toString('base64url')}.c`;
-  const device = { id: DEVICE_ID };
-  const healthy = { decision: 'allow', mode: 'observe', onOutage, device, access_token: token };
-  const state = {
-    /** Responds instead of the server: to all requests, or only to those with a call. */
-    all: undefined as Reply | undefined,
-    calls: undefined as Reply | undefined,
-    elapsedMs: 0,
-    due: undefined as unknown,
-    /** When each request with a call arrived, and its URL. */
-    attempts: [] as { atMs: number; url: string }[],
-    /** The requests that are open, and that the test has left without a response. */
-    hanging: 0,
-    hang: (response: ServerResponse): void => {
-      state.hanging += 1;
-      response.once('close', () => {
-        state.hanging -= 1;
-      });
-    },
-  };
-  const url = await serve(t, (request, response) => {
-    const isCall = request.url?.includes('/calls?');
-    if (isCall) state.attempts.push({ atMs: state.elapsedMs, url: request.url! });
-    const respond = (isCall && state.calls) || state.all || reply(200, healthy);
-    request.resume().on('end', () => respond(response));
-  });
-  const startMs = Date.now();
-  const timers = new Set<{ atMs: number; delayMs: number; callback: () => void }>();
-  const clock = {
-    ...systemClock,
-    wallMs: () => startMs + state.elapsedMs,
-    monotonicMs: () => state.elapsedMs,
-    schedule: (callback: () => void, delayMs: number) => {
-      const timer = { atMs: state.elapsedMs + delayMs, delayMs, callback };
-      timers.add(timer);
-      return { cancel: () => void timers.delete(timer) };
-    },
-  };
-  // Time jumps to the next timer, but only while every open request hangs.
-  const ticking = setInterval(() => {
-    const [next] = [...timers].sort((one, other) => one.atMs - other.atMs);
-    if (next === undefined || openRequests.size !== state.hanging) return;
-    if (state.hanging === 0 && next.delayMs > PAUSE_MS_MAX) return;
-    if (next !== state.due) {
-      // It fires a tick later, so that the hook has acted on what happened last.
-      state.due = next;
-      return;
-    }
-    timers.delete(next);
-    state.elapsedMs = Math.max(state.elapsedMs, next.atMs);
-    next.callback();
-  }, 1);
-  t.teardown(() => clearInterval(ticking));
-  const home = t.testdir();
-  const halod = enrolledAt(home, url);
-  const hook = async (variables = {}, client = 'codex', tool = 'Bash'): Promise<string> => {
-    const event = { session_id: 's', cwd: home, tool_name: tool, tool_input: { command: 'ls' } };
-    const input = () => Readable.from([JSON.stringify(event)]);
-    const ran = await halod(['hook', client, '--wait', '0s'], { clock, input }, variables);
-    return ran.exitCode === 0 && ran.out === '' ? 'allowed' : ran.out + ran.err;
-  };
-  t.equal(await hook(), 'allowed');
-  const printSettings = () => halod(['setup', 'codex', '--hooks-only', '--print'], { clock });
-  return { state, home, hook, printSettings, token: () => halod(TOKEN, { clock }) };
-}
 
 for (const [name, foreign] of Object.entries(FOREIGN)) {
   t.test(`${name} is an outage only if a request without the call fails too`, async (t) => {
@@ -229,7 +133,7 @@ t.test('the last model token bridges a foreign page', async (t) => {
   matches(t, await token(), { exitCode: 0, out });
 });
 
-t.test('after a timeout, allowed calls wait briefly for a minute, and kills arrive', async (t) => {
+t.test('without a probe, two timeouts shorten the wait briefly, and kills arrive', async (t) => {
   const { state, hook } = await laptop(t);
   const { hang } = state;
   const waitsOf = async (calls: number): Promise<number[]> => {
@@ -242,8 +146,8 @@ t.test('after a timeout, allowed calls wait briefly for a minute, and kills arri
     return waitsMs;
   };
   state.all = hang;
-  t.strictSame(await waitsOf(3), [5_000, 1_000, 1_000]);
-  state.elapsedMs += 60_000;
+  t.strictSame(await waitsOf(4), [5_000, 5_000, 1_000, 1_000]);
+  state.elapsedMs += 15_000;
   t.strictSame(await waitsOf(2), [5_000, 1_000]);
   state.all = undefined;
   await waitsOf(1);
@@ -293,4 +197,63 @@ t.test('in a long outage, each command gets two attempts and no long wait', asyn
     t.equal(Math.min(...counts), 2, name);
     t.ok(counts.reduce((sum, one) => sum + one) <= 22, `${name}: ${counts}`);
   }
+});
+
+/** A laptop whose last call has timed out, and a function that runs the probe that it started. */
+async function afterTimeout(t: Test) {
+  const scene = await laptop(t);
+  const { state, hook, run } = scene;
+  state.calls = state.hang;
+  t.equal(await hook(), 'allowed');
+  const args = state.detached.find(([command]) => command === 'hook-probe') ?? [];
+  t.strictSame(args.slice(0, 3), ['hook-probe', 'codex', '--state-dir']);
+  /** Returns how long the probe ran. */
+  const probe = async (): Promise<number> => {
+    const beforeMs = state.elapsedMs;
+    matches(t, await run(args.slice(0, 2)), { exitCode: 0, err: '' });
+    return state.elapsedMs - beforeMs;
+  };
+  return { ...scene, probe };
+}
+
+for (const delayMs of [1_300, 4_000]) {
+  t.test(`after one timeout, a server that takes ${delayMs} ms decides every call`, async (t) => {
+    const { state, hook, after } = await afterTimeout(t);
+    state.calls = after(delayMs, FORBIDDEN);
+    for (let count = 0; count < 3; count += 1) matches(t, await hook(), /forbidden/);
+  });
+
+  t.test(`the probe ends the short waits once the server responds in ${delayMs} ms`, async (t) => {
+    const { state, hook, after, probe } = await afterTimeout(t);
+    const recoversAtMs = state.elapsedMs + 30_000;
+    const slowly = after(delayMs, FORBIDDEN);
+    state.calls = (response) => (state.elapsedMs < recoversAtMs ? state.hang : slowly)(response);
+    t.equal(await probe(), 30_000 + delayMs);
+    matches(t, await hook(), /forbidden/);
+  });
+}
+
+t.test('while tool calls hang, the probe keeps the waits short, for two minutes', async (t) => {
+  const { state, hook, probe } = await afterTimeout(t);
+  t.equal(await probe(), 120_000, 'although the server responds to every other request');
+  const beforeMs = state.elapsedMs;
+  t.equal(await hook(), 'allowed');
+  t.equal(state.elapsedMs - beforeMs, 1_000);
+});
+
+t.test('a prompt failure ends the probe and the short waits', async (t) => {
+  const { state, hook, after, probe } = await afterTimeout(t);
+  await hook();
+  state.calls = problem(503, 'store_unavailable');
+  t.ok((await probe()) < 3_000);
+  state.calls = after(1_300, FORBIDDEN);
+  matches(t, await hook(), /forbidden/);
+});
+
+t.test('concurrent calls that time out together do not shorten the wait', async (t) => {
+  const { state, hook, after } = await laptop(t);
+  state.calls = state.hang;
+  await Promise.all([hook(), hook(), hook()]);
+  state.calls = after(1_300, FORBIDDEN);
+  matches(t, await hook(), /forbidden/);
 });

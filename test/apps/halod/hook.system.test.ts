@@ -65,7 +65,9 @@ async function laptop(t: Test, user = USERS.pop()!, replica = 0) {
     });
     if (exitCode !== 0) return `exit ${exitCode}: ${err}`;
     if (out === '') return 'silent';
-    const { permissionDecision, permissionDecisionReason } = JSON.parse(out).hookSpecificOutput;
+    const { systemMessage, hookSpecificOutput } = JSON.parse(out);
+    if (hookSpecificOutput === undefined) return `message: ${systemMessage}`;
+    const { permissionDecision, permissionDecisionReason } = hookSpecificOutput;
     return `${permissionDecision}: ${permissionDecisionReason}`;
   };
   const use = (tool_name: string, tool_input: object, args?: string[], more = {}) =>
@@ -433,6 +435,7 @@ t.test('an outage blocks calls, unless the operator allows them', async (t) => {
   await setHooks({ onOutage: 'allow' }, own);
   await bash('ls');
   setDown(true);
+  t.match(await bash('ls'), /^message: Halos is unavailable, so tool calls run unchecked/);
   t.equal(await bash('ls'), 'silent');
 
   setDown(false);

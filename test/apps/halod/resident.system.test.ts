@@ -39,6 +39,7 @@ keepAlive(t);
 const TLS = selfSigned('127.0.0.1');
 const ALLOW = { decision: 'allow', reasons: [], onOutage: 'allow' };
 const DENY = { decision: 'deny', reasons: ['no'], message: 'Größe zählt.', onOutage: 'allow' };
+const UNCHECKED = { code: 0, out: /^\{"systemMessage":"Halos is unavailable[^"]*"\}\n?$/, err: '' };
 const PENDING = { decision: 'needs_approval', reasons: [], approval: 'ev_1', onOutage: 'allow' };
 const SILENT = { code: 0, out: '', err: '' };
 
@@ -241,7 +242,7 @@ for (const way of ['by itself', 'through a resident process']) {
     await t.test('trusts only the current CA, and allows a call in an outage', async (t) => {
       identify({ ca: selfSigned('127.0.0.1').certificate });
       server.calls = [];
-      t.strictSame(await bash('ls'), { ...SILENT, by });
+      matches(t, await bash('ls'), { ...UNCHECKED, by });
       t.strictSame(server.calls, []);
       if (by !== 'itself') await untilEnded(by);
     });
@@ -304,7 +305,7 @@ t.test('a denial that is lost with its process does not become an allowed outage
   };
   matches(t, await bash('ls'), { code: 2, err: containing('unavailable'), by: 'itself' });
   residents.allowStarts();
-  matches(t, await bash('ls'), SILENT, 'the outage allows other calls');
+  matches(t, await bash('ls'), UNCHECKED, 'the outage allows other calls');
   t.strictSame(residents.slots, [], 'a hook without a network starts no process');
 });
 

@@ -12,6 +12,8 @@ import { printable } from '#command-line/program/console.js';
 export type HookResult = Partial<ResponseOf<'POST /api/v1/hooks/calls'>> & {
   /** Set by the hook itself: no user reads the reason. */
   readonly isInJob?: boolean;
+  /** Set by the hook itself: `hooks.onOutage` has allowed the call, without a decision. */
+  readonly isUnchecked?: boolean;
 };
 
 export interface Reason {

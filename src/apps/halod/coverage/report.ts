@@ -1,11 +1,15 @@
 /**
- * Sends the coverage report: which coding agents the device has, their versions, and whether each
- * runs its hook. The times of hook calls stay on the device.
+ * Sends the reports on what the hook covers. The coverage report lists the device's coding agents,
+ * their versions, and whether each runs its hook. The times of checked calls stay on the device.
+ * Another report counts the tool calls that ran unchecked during outages.
  */
 import { operation } from '#client/api/operations.js';
 import { COVERAGE_REPORT_KIND, coverageFacts } from '#coding-agents/coverage.js';
+import { UNCHECKED_REPORT_KIND } from '#coding-agents/unchecked-calls.js';
 import { DAY_MS } from '#runtime/time/units.js';
 import type { Device } from '../device.js';
+import type { Facts } from '../facts.js';
+import { UncheckedCallLog } from '../hook/unchecked-calls.js';
 import type { DeviceContext } from '../setup/installations.js';
 import { readSaved, save } from './saved.js';
 import { type AgentStatus, surveyAgents } from './survey.js';
@@ -14,29 +18,61 @@ import { type AgentStatus, surveyAgents } from './survey.js';
 const REPEAT_MS = DAY_MS;
 /** The default timeout of a refresh. Agents give their API key helper only a few seconds. */
 const REFRESH_MS_MAX = 1_000;
-const SAVED_NAME = 'reported';
+const SAVED_COVERAGE = 'reported';
+const SAVED_UNCHECKED = 'reported-unchecked';
 
 interface Reported {
   readonly text: string;
   readonly atMs: number;
 }
 
+interface Report {
+  readonly kind: string;
+  readonly data: Facts;
+  /** The name under which the last report that the server accepted is saved. */
+  readonly savedName: string;
+}
+
+type ReportContext = Pick<DeviceContext, 'state' | 'host'>;
+
 /** Sends the report, unless the server already has it or the device has never had an agent. */
 export async function reportCoverage(
   agents: readonly AgentStatus[],
   device: Device,
-  { state, host }: DeviceContext,
+  context: ReportContext,
   timeoutMs?: number,
 ): Promise<void> {
+  if (agents.length === 0 && readSaved(context.state, SAVED_COVERAGE) === undefined) return;
   const data = coverageFacts(agents);
+  const report = { kind: COVERAGE_REPORT_KIND, data, savedName: SAVED_COVERAGE };
+  await sendIfChanged(report, device, context, timeoutMs);
+}
+
+/** Sends the total of unchecked tool calls, unless there are none or the server already has it. */
+export async function reportUncheckedCalls(
+  device: Device,
+  context: ReportContext,
+  timeoutMs?: number,
+): Promise<void> {
+  const data = new UncheckedCallLog(context.state, device.identity).total();
+  if (data === undefined) return;
+  const report = { kind: UNCHECKED_REPORT_KIND, data, savedName: SAVED_UNCHECKED };
+  await sendIfChanged(report, device, context, timeoutMs);
+}
+
+async function sendIfChanged(
+  { kind, data, savedName }: Report,
+  device: Device,
+  { state, host }: ReportContext,
+  timeoutMs: number | undefined,
+): Promise<void> {
   const text = JSON.stringify([device.identity.id, data]);
   const atMs = host.clock.wallMs();
-  const last = readSaved<Reported>(state, SAVED_NAME);
-  if (last === undefined && agents.length === 0) return;
+  const last = readSaved<Reported>(state, savedName);
   if (last?.text === text && Math.abs(atMs - last.atMs) < REPEAT_MS) return;
-  const body = { kind: COVERAGE_REPORT_KIND, at: new Date(atMs).toISOString(), data };
+  const body = { kind, at: new Date(atMs).toISOString(), data };
   await device.call(operation('POST /api/v1/fleet/reports', { body }), timeoutMs);
-  save(state, SAVED_NAME, { text, atMs });
+  save(state, savedName, { text, atMs });
 }
 
 /**

@@ -39,7 +39,7 @@ export function readLog(path: string, offset: number, marks: RegExp): LogExcerpt
   };
 }
 
-function readInto(bytes: Buffer, path: string, position: number): void {
+export function readInto(bytes: Buffer, path: string, position: number): void {
   const file = openSync(path, 'r');
   try {
     readSync(file, bytes, 0, bytes.length, position);

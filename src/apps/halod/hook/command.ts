@@ -6,6 +6,7 @@
 import { CODING_AGENTS } from '#coding-agents/names.js';
 import { parseChoice, parseDurationMs } from '#command-line/options/option-values.js';
 import type { Console } from '#command-line/program/console.js';
+import { EXIT_DONE } from '#command-line/program/exit-codes.js';
 import { withAsciiOutput } from '../ascii-output.js';
 import { deviceOf, type Given, SHARED, stateOf, WORKLOAD_OPTIONS } from '../device-options.js';
 import type { Host } from '../host.js';
@@ -67,6 +68,21 @@ export async function hookCommand(
   // Loaded lazily, so that the daemon does not keep the shell parser in memory.
   const { runHook } = await import('./hook.js');
   return runHook(options, withAsciiOutput(console, host.platform), host);
+}
+
+/** The options of `halod hook-probe`, which identify the caller as those of the hook do. */
+export const PROBE_OPTIONS = [...SHARED, ...WORKLOAD_OPTIONS];
+
+export async function probeCommand(
+  given: Given,
+  console: Console,
+  host: Host,
+  [word = '']: string[],
+): Promise<number> {
+  const client = parseChoice('the client', word, CODING_AGENTS);
+  const { runProbe } = await import('./probe.js');
+  await runProbe(client, await callerOf(given, console, host), stateOf(given, host), host);
+  return EXIT_DONE;
 }
 
 /**

@@ -5,7 +5,8 @@
  *
  * Clients run the tool if their hook crashes or times out, so every step has a deadline, and a
  * failure blocks the call. The exceptions are an outage after the server has sent
- * `onOutage: allow`, and an unreadable event in observe mode.
+ * `onOutage: allow`, and an unreadable event in observe mode. In enforce mode, a call that an
+ * outage allows is counted for the device's next report, and the user gets a warning.
  *
  * The "client" is the coding agent, and the "caller" is the identity with which the hook calls the
  * server: the enrolled device, or a CI job. In observe mode, the server records what the policy
@@ -32,7 +33,7 @@ import {
 } from '#coding-agents/hooks/secret-placeholder.js';
 import { SENDER_HEADER } from '#coding-agents/hooks/sender.js';
 import { type CodingAgent, isNewerAgent } from '#coding-agents/names.js';
-import { HOOK_PARTS } from '#coding-agents/registry/hook.js';
+import { HOOK_PARTS, isFromGuest } from '#coding-agents/registry/hook.js';
 import { type Console, printable } from '#command-line/program/console.js';
 import { parseObject } from '#runtime/json.js';
 import { HookRuns } from '../coverage/hook-runs.js';
@@ -58,7 +59,10 @@ import type { EventSource } from './gateway-route.js';
 import { type HookCaller, isDevice } from './hook-caller.js';
 import { decideOnOlderServer, withFallback } from './older-servers.js';
 import { HookRequests, InterceptedCall } from './outage.js';
+import { OutageWarning } from './outage-warning.js';
+import { startProbe } from './probe.js';
 import { SeenKills } from './seen-kills.js';
+import { UncheckedCallLog } from './unchecked-calls.js';
 
 /** How long the event may take to arrive. Clients write all of it immediately. */
 const INPUT_MS_MAX = 10_000;
@@ -120,6 +124,7 @@ export async function runHook(options: HookOptions, console: Console, host: Host
       return decideUnreadable(error, source, host);
     });
     noteInJobJournal(result);
+    if (result.isUnchecked) warnOfOutage(received, source, console, host);
     const response = responseOf(hookPart, result);
     if (response !== '') console.out(response);
     if (response === '') return 0;
@@ -132,6 +137,27 @@ export async function runHook(options: HookOptions, console: Console, host: Host
   } finally {
     deadline.cancel();
   }
+}
+
+/**
+ * Warns the user that the call runs unchecked. The output has no decision, so the agent's own
+ * permission prompt still applies. A job has no user, and `halod finish` counts its calls instead.
+ */
+function warnOfOutage(
+  eventText: string,
+  { client, state, job }: HookOptions,
+  console: Console,
+  host: Host,
+): void {
+  if (job !== undefined || state.isObserving) return;
+  const { environment } = console;
+  const hookPart = HOOK_PARTS[client];
+  const event = parseObject(eventText.trim()) ?? {};
+  const isVisible =
+    !isFromGuest(client, event, environment) &&
+    hookPart.showsCallNotices?.(event, environment) === true;
+  const warning = new OutageWarning(state).claimForCall(isVisible, host.clock.wallMs());
+  if (warning !== undefined) console.out(hookPart.noticeOutput(warning));
 }
 
 /**
@@ -195,16 +221,17 @@ async function decideUnreadable(
   const { state, client, home } = source;
   const caller = await source.caller().catch(() => Promise.reject(cause));
   const allowsOutage = mayRunUnchecked({ agent: client }, state, host);
+  const requests = new HookRequests(caller, state, host);
+  const hook = new Hook(unreadableCall(client, home), caller, state, host, requests);
   try {
-    const requests = new HookRequests(caller, state, host);
     const { mode } = await requests.call(operation('GET /api/v1/hooks'), allowsOutage);
     if (mode !== 'observe') throw cause;
   } catch (error) {
     if (isDeviceRejected(error)) state.allowsDuringOutage = false;
-    if (isOutage(error) && allowsOutage) return { decision: 'allow' };
+    if (isOutage(error) && allowsOutage) return hook.allowUnchecked();
     throw isDeviceRejected(error) ? error : cause;
   }
-  const result = await new Hook(unreadableCall(client, home), caller, state, host).decide(0);
+  const result = await hook.decide(0);
   // The mode can have changed in the meantime.
   if (result.decision !== 'deny' && result.onOutage !== undefined && !result.observed) throw cause;
   return result;
@@ -272,6 +299,7 @@ class Hook {
     private readonly caller: HookCaller,
     private readonly state: StateDirectory,
     private readonly host: Host,
+    private readonly requests = new HookRequests(caller, state, host),
   ) {}
 
   async decide(waitMs: number, event = '', onWait?: WaitListener): Promise<HookResult> {
@@ -285,7 +313,7 @@ class Hook {
       result = await this.send(deadlineMs, allowsOutage);
     } catch (error) {
       const isDown = error instanceof AllowedOutage || isOutage(error);
-      if (isDown && allowsOutage) return { decision: 'allow' };
+      if (isDown && allowsOutage) return this.allowUnchecked();
       throw error;
     }
     if (result.decision !== 'needs_approval' || stop === undefined) return result;
@@ -296,17 +324,26 @@ class Hook {
     return wait.run(result, () => this.send(deadlineMs));
   }
 
+  /** Allows the call because of an outage. After a timeout, the probe checks whether that lasts. */
+  allowUnchecked(): HookResult {
+    const { caller, state, host } = this;
+    if (this.requests.hasTimedOut) startProbe(this.body.agent, caller, state, host);
+    if (isDevice(caller) && !state.isObserving) {
+      new UncheckedCallLog(state, caller.identity).add(host.clock.wallMs());
+    }
+    return { decision: 'allow', isUnchecked: true };
+  }
+
   /**
    * Sends the call, and saves what the response means for a later outage. A call that an outage
    * would allow gets only its quick attempts, and waits for no restart.
    */
   private async send(deadlineMs: number, allowsOutage = false): Promise<HookResult> {
-    const { caller, state } = this;
+    const { caller, state, requests } = this;
     const leftMs = Math.max(deadlineMs - this.host.clock.monotonicMs(), 0);
     const fullBody = isDevice(caller)
       ? this.body
       : { ...this.body, waitSeconds: Math.round(leftMs / 1_000) };
-    const requests = new HookRequests(caller, state, this.host);
     // All attempts share the ID, so that they use one approval. Older proxies would drop a header.
     const query = { id: newWrite(this.host).key };
     const post = async ({ sender, ...body }: HookBody) => {
@@ -323,10 +360,11 @@ class Hook {
       });
     try {
       const result = await caller.client.retrying(attempt, RETRIES_MS);
+      new OutageWarning(state).endOutage();
       // A call without actions has no `onOutage`, because the server does not evaluate it.
       if (result.onOutage === undefined) return result;
       new SeenKills(state).onDecision(this.body, result.reasons ?? []);
-      state.allowsDuringOutage = result.onOutage === 'allow';
+      state.saveOutageSettings(result.onOutage, result.observed !== undefined);
       return result;
     } catch (error) {
       // A killed or revoked device must not regain access by going offline.

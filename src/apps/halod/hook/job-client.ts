@@ -29,14 +29,24 @@ type Call<Response> = Omit<DeviceRequest<Response>, 'credential'>;
 export class JobClient {
   readonly client: ServerClient;
   readonly url: string;
+  /** The options with which another process is the same workload. */
+  readonly options: readonly string[];
   private readonly state: StateDirectory;
+  private readonly folder: Workload['folder'];
   private readonly tokens: JobTokens;
 
   constructor(workload: Workload, host: Host) {
     this.state = workload.state;
+    this.folder = workload.folder;
     this.tokens = new JobTokens(workload, host);
     this.client = workload.client;
     this.url = workload.url;
+    this.options = workload.options;
+  }
+
+  /** Whether `halod finish` has run, after which no process may obtain a token for the job. */
+  get isFinished(): boolean {
+    return this.folder?.record()?.isFinished === true;
   }
 
   /** Calls the server. After a rejection, such as for a kill, an outage no longer allows calls. */

@@ -3,8 +3,8 @@
  * rejects one call.
  *
  * If the policy allows tool calls during an outage, a full timeout before each would make the
- * coding agent unusable. So after one timeout, hooks use a short timeout for a minute. Each hook is
- * a process of its own, so they share that state through files.
+ * coding agent unusable. So hooks use a short timeout while the server is known to be hung
+ * (`timeouts.ts`).
  */
 
 import { join } from 'node:path';
@@ -24,6 +24,7 @@ import {
 import type { StateDirectory } from '../state.js';
 import { type HookCaller, isDevice } from './hook-caller.js';
 import { SharedNumber } from './shared-number.js';
+import { Timeouts } from './timeouts.js';
 
 /**
  * The timeout of a call that an outage would block. It outlasts the server's own deadline for a
@@ -36,13 +37,6 @@ const CALL_MS_MAX = 5_000;
 const SLOW_OUTAGE_MS = 3_000;
 /** The short timeout. On most links, it still lets the kills of a recovered server arrive. */
 const SHORT_CALL_MS_MAX = 1_000;
-/**
- * How long the short timeout applies. Then one call waits in full again, so that a slow link does
- * not stay unchecked.
- */
-const SHORT_CALLS_MS = 60_000;
-/** Holds the time of the last full timeout. */
-const TIMED_OUT_FILE = 'hook-timed-out';
 /** Holds how much of the retry budget is used, so that all hooks share one limit on retries. */
 const DEBT_FILE = 'hook-extra-attempts';
 
@@ -57,9 +51,18 @@ export class InterceptedCall extends CallError {
   }
 }
 
+type Call<Response> = Omit<DeviceRequest<Response>, 'credential'>;
+
+/** Whether a request that failed after `elapsedMs` has kept its caller waiting for an outage. */
+export function isTimeout(error: unknown, elapsedMs: number): boolean {
+  return isRejected(error, TIMED_OUT) || (isOutage(error) && elapsedMs >= SLOW_OUTAGE_MS);
+}
+
 /** The hook's requests to the server. */
 export class HookRequests {
-  private readonly timedOutAtMs: SharedNumber;
+  /** Whether one of these requests has used up the normal timeout. */
+  hasTimedOut = false;
+  private readonly timeouts: Timeouts;
   private readonly budget: AttemptBudget;
 
   constructor(
@@ -67,30 +70,37 @@ export class HookRequests {
     state: StateDirectory,
     private readonly host: Host,
   ) {
-    this.timedOutAtMs = new SharedNumber(join(state.path, TIMED_OUT_FILE));
+    this.timeouts = new Timeouts(state, host.clock);
     this.budget = new AttemptBudget(ATTEMPTS_BURST, new SharedNumber(join(state.path, DEBT_FILE)));
   }
 
   /** Sends a request. Only a call that an outage would allow anyway gets the short timeout. */
-  async call<T>(
-    call: Omit<DeviceRequest<T>, 'credential'>,
-    allowsOutage: boolean,
-  ): Promise<Partial<T>> {
+  call<T>(call: Call<T>, allowsOutage: boolean): Promise<Partial<T>> {
+    if (!allowsOutage) return this.send(call, BLOCKING_CALL_MS_MAX);
+    return this.send(call, this.timeouts.isServerHung ? SHORT_CALL_MS_MAX : CALL_MS_MAX);
+  }
+
+  /** Sends a request with the normal timeout of a call that an outage would allow. */
+  callInFull<T>(call: Call<T>): Promise<Partial<T>> {
+    return this.send(call, CALL_MS_MAX);
+  }
+
+  private async send<T>(call: Call<T>, timeoutMs: number): Promise<Partial<T>> {
+    const { timeouts } = this;
     const { clock } = this.host;
-    const timedOutAtMs = this.timedOutAtMs.value;
-    const isRecent = timedOutAtMs > 0 && Math.abs(clock.wallMs() - timedOutAtMs) < SHORT_CALLS_MS;
-    const isShort = allowsOutage && isRecent;
-    const fullMs = allowsOutage ? CALL_MS_MAX : BLOCKING_CALL_MS_MAX;
-    const repeated = { budget: this.budget, mustTryAgain: allowsOutage, ...call };
+    const followsTimeout = timeouts.hasRecent;
+    const mustTryAgain = timeoutMs !== BLOCKING_CALL_MS_MAX;
+    const repeated = { budget: this.budget, mustTryAgain, ...call };
     const startMs = clock.monotonicMs();
     try {
-      const result = await this.caller.call<T>(repeated, isShort ? SHORT_CALL_MS_MAX : fullMs);
-      if (timedOutAtMs > 0) this.timedOutAtMs.value = 0;
+      const result = await this.caller.call<T>(repeated, timeoutMs);
+      if (followsTimeout) timeouts.clear();
       return result;
     } catch (error) {
-      const isSlow = isOutage(error) && clock.monotonicMs() - startMs >= SLOW_OUTAGE_MS;
-      const hasTimedOut = isSlow || isRejected(error, TIMED_OUT);
-      if (hasTimedOut && !isShort) this.timedOutAtMs.value = clock.wallMs();
+      if (timeoutMs !== SHORT_CALL_MS_MAX && isTimeout(error, clock.monotonicMs() - startMs)) {
+        timeouts.add(followsTimeout);
+        this.hasTimedOut = true;
+      }
       throw error;
     }
   }

@@ -52,12 +52,17 @@ export function noteCall(
   });
 }
 
-/**
- * Classifies the server's result. A result without reasons was allowed locally during an outage.
- */
 function outcomeOf(result: HookResult): Result {
-  const { decision, reasons, observed = 'allow', approval, mandate, action, resource } = result;
-  if (reasons === undefined) return { outcome: 'unchecked' };
+  const {
+    decision,
+    reasons = [],
+    observed = 'allow',
+    approval,
+    mandate,
+    action,
+    resource,
+  } = result;
+  if (result.isUnchecked) return { outcome: 'unchecked' };
   const isPlain = decision === 'allow' && observed === 'allow' && !approval && !mandate;
   if (isPlain) return { outcome: 'allowed' };
   const what = resource ? `${action} on ${resource.id}` : 'A call';

@@ -57,10 +57,23 @@ export function summaryText(findings: JobFindings): string {
     duringOutage > 0 && `Allowed unchecked while Halos was unavailable: ${duringOutage}.`,
     uncheckedTools > 0 && `Ran without the hook: ${uncheckedTools}.`,
     ...(server.report ? reportLines(server.report) : [`The cost is unknown: ${server.why}`]),
-    failures.length === 0 ? 'Halos did not stop this job.' : `Failed: ${failures.join(', and ')}.`,
+    failures.length === 0
+      ? passingLine(server, duringOutage)
+      : `Failed: ${failures.join(', and ')}.`,
   ];
   // GitHub's runner takes `##[name]` for a command, anywhere in a line.
   return lines.map((one) => (one ? `${printable(one).replaceAll('##[', '## [')}\n` : '')).join('');
+}
+
+/** The last line of a job that does not fail. It names what the summary cannot know. */
+function passingLine({ report }: ServerFindings, duringOutage: number): string {
+  return [
+    report ? 'Halos did not stop this job.' : 'The hook did not stop this job.',
+    report === undefined && 'It is unknown whether the gateway denied any calls.',
+    duringOutage > 0 && 'It is unknown whether the policy allows the unchecked calls.',
+  ]
+    .filter(Boolean)
+    .join(' ');
 }
 
 function listed(label: string, entries: readonly JournalEntry[]): string[] {

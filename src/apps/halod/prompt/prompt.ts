@@ -1,7 +1,7 @@
 /**
  * `halod prompt`: the hook that shows budget warnings and other notices when a user sends a prompt.
- * The server writes their text, in `apps/server/self-service/notices.ts`. Only the notice of a
- * stopped server on this machine is the hook's own.
+ * The server writes their text, in `apps/server/self-service/notices.ts`. Only the notices of a
+ * stopped server on this machine and of unchecked tool calls are the hook's own.
  *
  * It never blocks a prompt. A background process calls the server, so that not even a hanging name
  * lookup can hold up the client. A response that comes too late is shown with the next prompt.
@@ -11,7 +11,7 @@ import { type BodyOf, operation } from '#client/api/operations.js';
 import { UPDATE_NOTICE } from '#coding-agents/hooks/update-notice.js';
 import { CODING_AGENTS, type CodingAgent } from '#coding-agents/names.js';
 import type { HookEvent } from '#coding-agents/parts/hook.js';
-import { HOOK_PARTS } from '#coding-agents/registry/hook.js';
+import { HOOK_PARTS, isFromGuest } from '#coding-agents/registry/hook.js';
 import { parseChoice } from '#command-line/options/option-values.js';
 import { type Console, printable } from '#command-line/program/console.js';
 import { EXIT_DONE } from '#command-line/program/exit-codes.js';
@@ -23,6 +23,7 @@ import { HookRuns } from '../coverage/hook-runs.js';
 import { UnconfinedSessions } from '../coverage/unconfined-sessions.js';
 import { deviceOf, type Given, SHARED, stateOf } from '../device-options.js';
 import { homeOf } from '../home.js';
+import { OutageWarning } from '../hook/outage-warning.js';
 import { repositoryName } from '../hook/remote.js';
 import { SessionActivity } from '../hook/session-activity.js';
 import type { Host } from '../host.js';
@@ -43,6 +44,8 @@ const POLL_MS = 10;
 const USABLE_MS = HOUR_MS;
 /** The most notices per prompt, so that they do not crowd out the work. The rest follow later. */
 const SHOWN_MAX = 4;
+/** The exit code for `needsNoticeAsError`. In any other client, it would block the prompt. */
+const EXIT_WARNING = 2;
 const SESSION_ID = /^[!-~]{1,128}$/;
 
 export const PROMPT_OPTIONS = [
@@ -64,31 +67,46 @@ export async function promptCommand(
     const client = parseChoice('the client', word, CODING_AGENTS);
     const files = new NoticeFiles(stateOf(given, host), client);
     const body = given.text('fetch');
-    if (body === undefined) await showNotices(client, files, given, console, host);
-    else files.save(await fetchNotices(body, given, console, host));
+    if (body === undefined) {
+      const text = await noticeText(client, files, given, console, host);
+      if (text !== undefined) return show(client, text, withAsciiOutput(console, host.platform));
+    } else {
+      files.save(await fetchNotices(body, given, console, host));
+    }
   } catch (error) {
     console.err(`halod: ${printable((error as Error).message)}\n`);
   }
   return EXIT_DONE;
 }
 
+/** Prints the notices, and returns the exit code with which the client shows them. */
+function show(client: CodingAgent, text: string, console: Console): number {
+  const { noticeOutput, needsNoticeAsError } = HOOK_PARTS[client];
+  if (!needsNoticeAsError) {
+    console.out(noticeOutput(text));
+    return EXIT_DONE;
+  }
+  console.err(noticeOutput(text));
+  return EXIT_WARNING;
+}
+
 /**
  * The hook itself. It records the prompt, starts `halod prompt --fetch` in the background, and
- * polls the file in which that process saves the notices, for up to `WAIT_MS`. It then prints the
+ * polls the file in which that process saves the notices, for up to `WAIT_MS`. It then returns the
  * notices that no other session has shown.
  */
-async function showNotices(
+async function noticeText(
   client: CodingAgent,
   files: NoticeFiles,
   given: Given,
   console: Console,
   host: Host,
-): Promise<void> {
+): Promise<string | undefined> {
   const { clock } = host;
   const state = stateOf(given, host);
   const event = await readEvent(host);
   const identity = state.identity();
-  if (identity === undefined) return;
+  if (identity === undefined) return undefined;
   const startedAtMs = clock.wallMs();
   const { session_id: session, cwd } = event;
   const home = homeOf(console.environment);
@@ -103,12 +121,10 @@ async function showNotices(
   const previousFetchAtMs = fetched?.startedAtMs;
   host.startDetached(['prompt', client, '--fetch', body, '--state-dir', state.path, ...ca]);
   // Each notice is shown only once, so it is kept for a session in which the user sees it.
-  if (!HOOK_PARTS[client].showsNotices(event, console.environment)) return;
-  const { out } = withAsciiOutput(console, host.platform);
+  if (!HOOK_PARTS[client].showsNotices(event, console.environment)) return undefined;
+  if (isFromGuest(client, event, console.environment)) return undefined;
   if (await isStoppedHere(identity.url)) {
-    const text = `Halos is not running at ${identity.url}: ${START_ADVICE}.`;
-    out(HOOK_PARTS[client].noticeOutput(printable(text)));
-    return;
+    return printable(`Halos is not running at ${identity.url}: ${START_ADVICE}.`);
   }
   // After a slow call, no prompt waits until one has been quick again.
   const untilMs = clock.monotonicMs() + (fetched?.isSlow ? 0 : WAIT_MS);
@@ -116,11 +132,12 @@ async function showNotices(
     await delay(clock, POLL_MS);
     fetched = files.read();
   }
-  if (fetched === undefined || Math.abs(startedAtMs - fetched.startedAtMs) > USABLE_MS) return;
-  const lines = claimNotices(files, fetched.notices, startedAtMs).map(
-    ({ text }) => `Halos: ${text}`,
-  );
-  if (lines.length > 0) out(HOOK_PARTS[client].noticeOutput(lines.join('\n')));
+  const isUsable = Math.abs(startedAtMs - (fetched?.startedAtMs ?? 0)) <= USABLE_MS;
+  const notices = fetched && isUsable ? claimNotices(files, fetched.notices, startedAtMs) : [];
+  const warning = new OutageWarning(state).claimForPrompt();
+  const texts = [...(warning === undefined ? [] : [warning]), ...notices.map(({ text }) => text)];
+  const lines = texts.map((text) => `Halos: ${text}`);
+  return lines.length > 0 ? lines.join('\n') : undefined;
 }
 
 /** Records the prompt for the coverage survey and for the session's activity. */

@@ -74,7 +74,7 @@ async function hookOfferOf({ workload, requiresHook }: JobChoice, host: Host): P
     throw new UsageError(`add ${HOOKS_AUDIENCE} to the workload’s audiences in workloads.yaml`);
   }
   // Saved now, so that the hook knows what to do even if its very first call meets an outage.
-  workload.state.allowsDuringOutage = server.onOutage === 'allow';
+  workload.state.saveOutageSettings(server.onOutage, server.mode === 'observe');
   if (server.mode !== undefined) return { hookMode: server.mode };
   const warning = 'the policy does not cover tool calls: declare shell:run in its schema';
   if (requiresHook) throw new UsageError(warning);

@@ -68,7 +68,7 @@ export async function offerOf(choice: Choice, device: Device): Promise<Offer> {
     );
   }
   // Saved now, so that the hook knows what to do even if its very first call meets an outage.
-  choice.state.allowsDuringOutage = onOutage === 'allow';
+  choice.state.saveOutageSettings(onOutage, hookMode === 'observe');
   const serverUrl = device.identity.url;
   if (!choice.isHooksOnly) return { ...(await gatewayOf(choice, device)), hookMode, serverUrl };
   if (hookMode === undefined) {

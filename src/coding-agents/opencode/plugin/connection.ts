@@ -76,6 +76,8 @@ export class Connection {
   private readonly roots = new Map<string, RootSession>();
   /** The ID of each root session's latest prompt. */
   private readonly prompts = new Map<string, string>();
+  /** Whether a user sees the messages of hooks. Undefined before the first prompt. */
+  private isInteractive: boolean | undefined;
   private token: { readonly value: string; readonly untilMs: number } | undefined;
 
   constructor(private readonly host: Host) {}
@@ -123,6 +125,7 @@ export class Connection {
     const root = await this.rootOf(sessionID);
     if (root.id !== sessionID) return;
     this.prompts.set(sessionID, messageID);
+    this.isInteractive = isInteractive;
     const event = { session_id: sessionID, cwd: this.host.directory, isInteractive, root };
     for (const hook of attempt(readSettings)?.hooks?.UserPromptSubmit ?? []) {
       await this.runHook(hook, event);
@@ -171,6 +174,7 @@ export class Connection {
       servers,
       major,
       root,
+      isInteractive: this.isInteractive,
       ...(env && { hasEnvironment: true }),
     };
     for (const hook of readSettings().hooks?.preToolUse ?? []) {

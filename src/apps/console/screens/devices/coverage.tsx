@@ -48,7 +48,7 @@ export function useAgents(ids: readonly string[]): (id: string) => VNode | undef
   };
 }
 
-function Agents({ of: { agents = [] } }: { readonly of: FleetDevice }): VNode {
+function Agents({ of: { agents = [], unchecked } }: { readonly of: FleetDevice }): VNode {
   return (
     <div class="stack tight">
       {agents.length === 0 && 'None reported'}
@@ -64,6 +64,14 @@ function Agents({ of: { agents = [] } }: { readonly of: FleetDevice }): VNode {
           {otherGateway && <OtherGateway {...GATEWAY_CONFLICTS[otherGateway]} />}
         </span>
       ))}
+      {unchecked && (
+        <span>
+          <Badge tone="warning">{counted(unchecked.calls, 'unchecked tool call')}</Badge>{' '}
+          <span class="muted">
+            During outages. Last: <Time at={unchecked.lastAt} />
+          </span>
+        </span>
+      )}
     </div>
   );
 }

@@ -1,0 +1,46 @@
+/**
+ * Counts the tool calls that a device has allowed without a decision while the policy was enforced.
+ *
+ * Each call appends its time to a file, as a line of fixed length, so concurrent hooks need no lock
+ * and the file's size gives the count. Nothing is ever subtracted: reports carry the total, so a
+ * lost or repeated report changes nothing.
+ */
+import { appendFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { UncheckedCalls } from '#coding-agents/unchecked-calls.js';
+import { attempt } from '../attempt.js';
+import { checksum } from '../file-names.js';
+import type { Identity, StateDirectory } from '../state.js';
+import { logSize, readInto } from './call-log.js';
+
+const TIME_DIGITS = 15;
+const LINE_BYTES = TIME_DIGITS + 1;
+
+export class UncheckedCallLog {
+  private readonly file: string;
+
+  /** Each enrollment has its own file, so that a new device does not report the old one's calls. */
+  constructor(state: StateDirectory, { id }: Pick<Identity, 'id'>) {
+    this.file = join(state.path, `hook-unchecked-${checksum(id)}`);
+  }
+
+  /** Never throws, because a full disk must not block a call that the policy allows. */
+  add(atMs: number): void {
+    const line = `${String(Math.floor(atMs)).padStart(TIME_DIGITS, '0')}\n`;
+    attempt(() => appendFileSync(this.file, line, { mode: 0o600 }));
+  }
+
+  /** Undefined if no call has run unchecked. */
+  total(): UncheckedCalls | undefined {
+    const calls = Math.floor(logSize(this.file) / LINE_BYTES);
+    if (calls === 0) return undefined;
+    return { calls, firstAtMs: this.timeOf(0), lastAtMs: this.timeOf(calls - 1) };
+  }
+
+  /** Returns 0 for a line that a power loss has damaged, so that its call still counts. */
+  private timeOf(index: number): number {
+    const digits = Buffer.alloc(TIME_DIGITS);
+    readInto(digits, this.file, index * LINE_BYTES);
+    return Number(digits.toString()) || 0;
+  }
+}
