@@ -23,6 +23,8 @@ const CHECKED_MS = 5_000;
 const BETWEEN_MS = 250;
 /** A balancer notices within this time that a replica is back. */
 const RISE_MS = 1_500;
+/** The faults take turns at the replicas. In two rounds, each fault meets each replica. */
+const ROUNDS = Number(process.env['ROUNDS'] ?? 1);
 
 const POLICY = {
   ...STARTER,
@@ -87,10 +89,11 @@ t.test('one bad replica', async (t) => {
   const failures = async () => (await Promise.all(clients.map(failuresOf))).flat();
   t.strictSame(await failures(), [], 'without a fault');
 
-  for (const [fault, begin] of Object.entries(FAULTS)) {
-    for (const [at, replica] of site.replicas.entries()) {
+  for (let round = 0; round < ROUNDS; round += 1) {
+    for (const [turn, [fault, begin]] of Object.entries(FAULTS).entries()) {
+      const at = (round + turn) % site.replicas.length;
       await t.test(`replica ${at + 1} ${fault}`, async (t) => {
-        const end = begin(replica);
+        const end = begin(site.replicas[at]!);
         await pause(GRACE_MS);
         t.strictSame(await failures(), []);
         const { json } = await site.replicas[1 - at]!.server.admin('GET', '/api/v1/kill-list');

@@ -4,6 +4,7 @@ export const MORE_ROUNDS: Readonly<Record<string, Readonly<Record<string, string
   'actors/sessions/rounds.system': { ROUNDS: '12' },
   'apps/server/late-attempts.system': { ROUNDS: '40' },
   'coding-agents/shell/padding': { ROUNDS: '1000' },
+  'faults/bad-replica.system': { ROUNDS: '2' },
   'faults/model-gateway.system': { ROUNDS: '6' },
   'faults/spend-report.system': { ROUNDS: '12' },
   'faults/short-run.system': { ROUNDS: '30' },
