@@ -17,6 +17,7 @@ import { PostgresLeases } from '#storage/postgres/tables/leases.js';
 import type { PostgresBackendOptions } from './backend-options.js';
 import { ClockWatch } from './clock-watch.js';
 import { divideConnections } from './connection-budget.js';
+import { waitingForDatabase } from './database-wait.js';
 import type { ServerStorage, ServerStorageEnvironment } from './storage.js';
 
 /** Connections for the probe, plus one for the elector. */
@@ -30,12 +31,11 @@ async function readAccess({ urlFile, directUrlFile, insecureTls }: PostgresBacke
   return { access: { url, insecureTls, urlFiles }, direct };
 }
 
-/** Checks the database, and migrates it if configured. Throws an actionable `CodedError`. */
-export async function openPostgres(
+/** Migrates the database if configured, and checks it through both URLs. It is safe to repeat. */
+async function prepareDatabase(
   options: PostgresBackendOptions,
-  { replica, actorThreads, clock, random, log }: ServerStorageEnvironment,
-): Promise<ServerStorage> {
-  const { insecureTls, pooled } = options;
+  log: ServerStorageEnvironment['log'],
+) {
   const { access, direct } = await readAccess(options);
   if (options.autoMigrate) {
     const { from, to } = await migrate({
@@ -46,6 +46,24 @@ export async function openPostgres(
     if (to > from) log.info({ from, to }, 'Database migrated.');
   }
   const { hazards } = await check(access);
+  // Reports a wrong direct URL at startup, not at the first catch-up read.
+  if (direct !== undefined) await check({ url: direct, insecureTls: options.insecureTls });
+  return { access, direct, hazards };
+}
+
+/**
+ * Checks the database, and migrates it if configured. Only that step must wait for a database that
+ * is restarting, because the later ones reconnect. Throws an actionable `CodedError`.
+ */
+export async function openPostgres(
+  options: PostgresBackendOptions,
+  environment: ServerStorageEnvironment,
+): Promise<ServerStorage> {
+  const { replica, actorThreads, clock, random, log } = environment;
+  const { pooled } = options;
+  const { access, direct, hazards } = await waitingForDatabase(environment, () =>
+    prepareDatabase(options, log),
+  );
   for (const setting of hazards) {
     log.warn(
       { setting },
@@ -54,11 +72,7 @@ export async function openPostgres(
   }
   const common = { currentServer: new CurrentServer().memory, clock };
   const probe = new PostgresProbe({ ...common, ...access, pooled, directUrl: direct, replica });
-  // Reports a wrong direct URL at startup, not at the first catch-up read.
-  if (direct !== undefined) {
-    await check({ url: direct, insecureTls });
-    await probe.compare();
-  }
+  await probe.compare();
   await probe.detectMissingStandby();
   const clockWatch = new ClockWatch(clock, log);
   const listening = direct !== undefined || !pooled ? CONNECTIONS_LISTENING : 0;

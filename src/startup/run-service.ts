@@ -33,6 +33,8 @@ export interface Service {
   readonly hasLiveHttpThread: boolean;
   /** Resolves once the service is listening. Throws `CodedError`. */
   start(): Promise<void>;
+  /** Called at a signal, so that a `start` that is still waiting for something can give up. */
+  interruptStart?(): void;
   /** Shuts down in order, within the grace period. */
   stop(): Promise<void>;
 }
@@ -71,6 +73,7 @@ export async function runService(
   }
   const fault = await Promise.race([signaled, started.then(() => server.fatal)]);
   setShutdownDeadline();
+  server.interruptStart?.();
   const stopped = started.then(
     async () => {
       await server.stop();

@@ -39,6 +39,8 @@ export interface ServerStorageEnvironment {
   readonly signingKeyPem?: string;
   /** The disk space that the file backend holds back. Default: none. */
   readonly reserveBytes?: number;
+  /** Whether the process was asked to stop, which ends a wait for the database. */
+  readonly isStopping?: () => boolean;
   /** Storage has failed, and cannot recover without a process restart. */
   readonly onDeath: (reason: string) => void;
 }

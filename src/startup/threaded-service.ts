@@ -52,6 +52,7 @@ export abstract class ThreadedService<
   protected reportFatal: (reason: string) => void = () => undefined;
   protected storage: ServerStorage | undefined;
   protected supervisor: Supervisor<Control> | undefined;
+  protected isStartInterrupted = false;
   private metrics: MetricsListener | undefined;
   private readinessWatch: ReadinessWatch | undefined;
 
@@ -76,6 +77,10 @@ export abstract class ThreadedService<
       await this.stop().catch(() => undefined);
       throw error;
     }
+  }
+
+  interruptStart(): void {
+    this.isStartInterrupted = true;
   }
 
   /**

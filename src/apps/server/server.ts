@@ -171,6 +171,7 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
       log,
       signingKeyPem: evidence.data.signingKeyPem,
       reserveBytes: RESERVE_BYTES,
+      isStopping: () => this.isStartInterrupted,
       onDeath: (reason) => this.reportFatal(reason),
     });
     this.storage = storage;

@@ -69,6 +69,7 @@ export class ShadowService extends ThreadedService<ShadowOptions, ShadowFrontCon
       clock,
       random,
       log,
+      isStopping: () => this.isStartInterrupted,
       onDeath: (reason) => this.reportFatal(reason),
     });
     this.storage = storage;

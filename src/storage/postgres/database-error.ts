@@ -144,6 +144,37 @@ export function suggestsShutdown(error: unknown): boolean {
   return code === '57P03' || code === 'ECONNREFUSED';
 }
 
+/** Socket errors while a server is down, or is going down. `ENOENT` is a missing Unix socket. */
+const RESTART_SOCKET_CODES: readonly unknown[] = ['ECONNREFUSED', 'ECONNRESET', 'EPIPE', 'ENOENT'];
+/** A fast shutdown, a crash, and a server that is starting, recovering or shutting down. */
+const RESTART_STATES = new Set(['57P01', '57P02', '57P03']);
+/** The errors of pg for a connection that the server has closed. They have no code. */
+const CLOSED_BY_SERVER =
+  /^(Connection terminated unexpectedly|Client has encountered a connection)/;
+
+/** Whether a restart of the database would cause this error, so that waiting can resolve it. */
+export function suggestsRestart(error: unknown): boolean {
+  const reported = serverError(error);
+  if (reported === undefined) {
+    const { code, message = '' } = (error ?? {}) as Partial<NodeJS.ErrnoException>;
+    return RESTART_SOCKET_CODES.includes(code) || CLOSED_BY_SERVER.test(message);
+  }
+  // A pooler's error without a known meaning is about its own connection to the database.
+  if (reported.code === POOLER_ERROR) return poolerMeaningOf(reported) === undefined;
+  return RESTART_STATES.has(reported.code) || reported.code.startsWith('08');
+}
+
+/** The database is unavailable in a way that `suggestsRestart`. */
+export class DatabaseDown extends StoreError {
+  constructor(error: unknown) {
+    super('store_unavailable', toStoreError(error).message);
+  }
+}
+
+function poolerMeaningOf({ message = '' }: ServerError): string | undefined {
+  return POOLER_MEANINGS.find(([words]) => words.test(message))?.[1];
+}
+
 /** A session that opened during a write freeze stays read-only after it. */
 export function isReadOnlyError(error: unknown): boolean {
   return serverError(error)?.code === '25006';
@@ -209,10 +240,10 @@ export function toStoreError(error: unknown): StoreError {
     return new StoreError('write_refused', `The database rejected a statement: ${code}${where}.`);
   }
   if (code === POOLER_ERROR) {
-    const known = POOLER_MEANINGS.find(([words]) => words.test(reported.message ?? ''));
     return unavailable(
       code,
-      known?.[1] ?? 'the pooler lost its database connection or cannot reach the database',
+      poolerMeaningOf(reported) ??
+        'the pooler lost its database connection or cannot reach the database',
     );
   }
   if (rejectsStartupOptions(reported)) return unavailable(code, OPTIONS_REJECTED);

@@ -14,7 +14,13 @@ import {
   requireOutboxSequence,
   requireSuitable,
 } from '../connection/requirements.js';
-import { DatabaseError, serverError, toStoreError } from '../database-error.js';
+import {
+  DatabaseDown,
+  DatabaseError,
+  serverError,
+  suggestsRestart,
+  toStoreError,
+} from '../database-error.js';
 import {
   isLockTimeout,
   type LockWaitOptions,
@@ -231,7 +237,7 @@ async function apply(client: pg.Client, migration: Migration): Promise<void> {
     await client.query(migration.sql);
   } catch (error) {
     const reported = serverError(error);
-    if (reported === undefined || isLockTimeout(error)) throw error;
+    if (reported === undefined || isLockTimeout(error) || suggestsRestart(error)) throw error;
     throw new DatabaseError(
       'migration_invalid',
       `Migration ${migration.version} (${migration.name}) failed with ${reported.code}; ` +
@@ -304,7 +310,8 @@ export async function connected<T>(
     await client.query(SET_FOR_NETWORK);
     return await work(client);
   } catch (error) {
-    throw error instanceof CodedError ? error : toStoreError(error);
+    if (error instanceof CodedError) throw error;
+    throw suggestsRestart(error) ? new DatabaseDown(error) : toStoreError(error);
   } finally {
     watch.stop();
     await client.end().catch(() => undefined);
