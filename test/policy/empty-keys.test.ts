@@ -35,6 +35,12 @@ t.test('an empty key in a policy file is an empty list or map', (t) => {
   t.end();
 });
 
+t.test('a comment that ends with CR alone does not hide the rest of a file', (t) => {
+  const text = '# Who may do what\nadmin:\n  users: [ann]\n';
+  t.strictSame(read('roles.yaml', text.replaceAll('\n', '\r')), read('roles.yaml', text));
+  t.end();
+});
+
 t.test('a file that only grants access can be commented out entirely', (t) => {
   for (const text of ['# admin:\r\n#   users: [ann]\r\n', '---\n# none\n']) {
     for (const [name, spelledOut] of [

@@ -143,7 +143,9 @@ export class YamlReader {
   /** The root node; undefined if the parser reports an error or a warning. */
   root(): unknown {
     const { lines } = this;
-    const document = parseDocument(this.file.text, {
+    // The parser does not end a line at CR alone, so a comment would hide the rest of the text.
+    const text = this.file.text.replace(/\r(?!\n)/g, '\n');
+    const document = parseDocument(text, {
       lineCounter: lines,
       uniqueKeys: true,
       // Otherwise the key `1.10` would be read as `1.1`.
@@ -151,7 +153,7 @@ export class YamlReader {
       prettyErrors: false,
     });
     const faults = [...document.errors, ...document.warnings].slice(0, YAML_FAULTS_MAX);
-    const written = this.file.text.split('\n');
+    const written = text.split('\n');
     for (const { code, message, pos } of faults) {
       const hint = hintAt(written, this.locationAt(pos[0]).line);
       // Some of the library's messages make sense only to programmers.
