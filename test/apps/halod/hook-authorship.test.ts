@@ -111,7 +111,10 @@ t.test('a process that a command leaves behind counts for 12 hours', async (t) =
 t.test('a file that another session writes during a call is not the caller’s', async (t) => {
   const { state, hookAt, msOf } = begin(t, 'codex');
   hookAt(0).noteCall(false);
-  const actions = [{ action: 'file:write', resource: '/shop/theirs', inside: true }] as const;
+  const names = [...Array.from({ length: 100 }, (_, at) => `file${at}`), 'theirs'];
+  const actions = names.map(
+    (name) => ({ action: 'file:write', resource: `/shop/${name}`, inside: true }) as const,
+  );
   const other = new Authorship(state, hookAt(0, { id: 'other' }));
   other.noteCall({ actions, arguments: {} });
   const own = new Authorship(state, hookAt(6));

@@ -4,6 +4,7 @@ import {
   appendFileSync,
   existsSync,
   mkdirSync,
+  readdirSync,
   readFileSync,
   renameSync,
   rmSync,
@@ -253,6 +254,23 @@ t.test('a command that edits many files leaves each as protected as it was', asy
   for (const name of [...clean, 'src/e']) project.write(name, 'edited');
   t.equal(await project.loses(`rm ${clean.join(' ')}`), false);
   t.equal(await project.loses('rm src/e'), true);
+});
+
+t.test('an edit of more files than a search lists leaves them protected', async (t) => {
+  if (!requirePrograms(t, 'git')) return;
+  const project = new Project(t, ['clean'], ['notes/z/draft.md']);
+  mkdirSync(project.path('notes/a'));
+  for (let index = 0; index < 2_000; index += 1)
+    writeFileSync(project.path(`notes/a/${index}`), '');
+  t.notOk(await project.loses('sed -i s/a/b/ notes/*/*.md'));
+  for (const name of ['notes/z/draft.md', 'notes/z/own.txt', 'own.md']) project.write(name, 'new');
+  t.ok(await project.loses('rm notes/z/draft.md'));
+  t.notOk(await project.loses('rm notes/z/own.txt own.md'), 'the edit cannot have changed these');
+  const notes = join(project.home, '.halod/hook-edits');
+  for (const name of readdirSync(notes, { recursive: true, encoding: 'utf8' })) {
+    utimesSync(join(notes, name), 1e9, 1e9);
+  }
+  t.notOk(await project.loses('rm notes/z/draft.md'), 'nor a file that was created much later');
 });
 
 t.test('the notes of old sessions are removed', async (t) => {

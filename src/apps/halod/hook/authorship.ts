@@ -19,9 +19,7 @@ const FOLDER = 'hook-writers';
 /**
  * The longest time from a hook to its write, which can include the agent's own permission prompt.
  */
-const WRITE_MS_MAX = 600_000;
-/** The most files that one call notes, which keeps that to a few milliseconds. */
-const NOTED_FILES_MAX = 16;
+export const WRITE_MS_MAX = 600_000;
 const QUOTED = /'[^']*'|"[^"]*"/g;
 /** Matches a single `&` after a word. Before a word, `&` is PowerShell's call operator. */
 const AMPERSAND = /[^\s&|;<>({=\\] ?&(?![&>])/g;
@@ -62,7 +60,7 @@ export class Authorship {
       (one) => one.action === 'file:write' && one.inside && !one.deletes,
     );
     const folder = this.folderAt(systemClock.wallMs());
-    for (const { resource } of written.slice(0, NOTED_FILES_MAX)) {
+    for (const { resource } of written) {
       writeNote(folder, nameOf(resolve(resource)), this.activity.head.id);
     }
   }

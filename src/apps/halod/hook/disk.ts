@@ -75,6 +75,14 @@ export class Search {
   }
 }
 
+/** Returns the folder that holds every match of a pattern, and their common extension, if any. */
+export function scopeOf(pattern: string): { folder: string; extension: string } {
+  const isPattern = (text: string): boolean => WILDCARD.test(text) || CLASS.test(text);
+  let folder = dirname(pattern);
+  while (isPattern(folder) && folder !== dirname(folder)) folder = dirname(folder);
+  return { folder: realPathOf(folder), extension: /\.\w+$/.exec(pattern)?.[0] ?? '' };
+}
+
 /**
  * Matches a name against a pattern, by tracking the positions at which the symbols so far can end.
  * A regular expression could take time that is exponential in the number of `*`.

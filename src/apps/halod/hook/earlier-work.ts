@@ -20,7 +20,7 @@ import type { Loss, LossDetails } from '#coding-agents/hooks/workspace.js';
 import { systemClock } from '#runtime/time/clock.js';
 import type { Authorship } from './authorship.js';
 import { watchDeniedReads } from './denied-reads.js';
-import { realPathOf, Search, statsOf } from './disk.js';
+import { realPathOf, Search, scopeOf, statsOf } from './disk.js';
 import { repositoryOf } from './project.js';
 import { keepsMost } from './replacement.js';
 import type { LocalRepositories, Unsaved } from './repositories.js';
@@ -91,7 +91,8 @@ export class EarlierWork {
    */
   onWrite(pattern: string, replacesFile: boolean, content?: string): void {
     const { files } = this.session;
-    for (const path of new Search().matching(pattern).map(realPathOf)) {
+    const search = new Search();
+    for (const path of search.matching(pattern).map(realPathOf)) {
       const stats = statsOf(path);
       if (!stats?.isFile() || stats.size === 0 || !this.isEarlier(path, stats, !replacesFile))
         continue;
@@ -100,18 +101,25 @@ export class EarlierWork {
       } else if (this.isSaved(path)) files.forget(path, stats);
       else files.noteEdit(path, stats);
     }
+    if (!search.isExhausted) return;
+    const { folder, extension } = scopeOf(pattern);
+    files.noteEditsBelow(folder, extension);
   }
 
   /** Notes the modified files of a repository, before a program rewrites files it does not name. */
   onRewrite(directory: string): void {
     const repository = repositoryOf(realPathOf(directory));
-    for (const path of repository === undefined ? [] : this.repositories.modified(repository)) {
-      if (this.isPastDeadline) return;
+    if (repository === undefined) return;
+    const modified = this.repositories.modified(repository);
+    for (const path of modified ?? []) {
+      if (this.isPastDeadline) break;
       const stats = statsOf(path);
       if (stats?.isFile() && this.isEarlier(path, stats, true)) {
         this.session.files.noteEdit(path, stats);
       }
     }
+    if (modified === undefined || this.isPastDeadline)
+      this.session.files.noteEditsBelow(repository);
   }
 
   private isSaved(path: string): boolean {

@@ -77,11 +77,11 @@ export class LocalRepositories implements Repositories {
     return options !== undefined && this.git(repository, [...options, ...command]) === '';
   }
 
-  /** The tracked files whose content Git lacks. Empty if that is unknown. */
-  modified(repository: string): string[] {
+  /** The tracked files whose content Git lacks. Undefined if that is unknown. */
+  modified(repository: string): string[] | undefined {
     const options = this.withoutFilters(repository);
     const listed = options && this.git(repository, [...options, 'ls-files', '--modified', '-z']);
-    return (listed ?? '').split('\0').flatMap((name) => (name ? resolve(repository, name) : []));
+    return listed?.split('\0').flatMap((name) => (name ? resolve(repository, name) : []));
   }
 
   /**

@@ -5,9 +5,11 @@
  * dropped.
  */
 import { readdirSync, readFileSync, rmSync, type Stats } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { fromJson } from '#runtime/json.js';
 import { attempt } from '../attempt.js';
+import { WRITE_MS_MAX } from './authorship.js';
+import { statsOf } from './disk.js';
 import { hasHappened, type Replacement, replacementOf } from './replacement.js';
 import { nameOf, writeNote } from './session-folders.js';
 
@@ -28,6 +30,7 @@ export class SessionFiles {
 
   originOf(path: string, stats: Stats): Origin | undefined {
     const note = this.read(path) ?? this.read(identityOf(path, stats));
+    if (note === undefined) return this.mayBeEdited(path, stats) ? 'earlier' : undefined;
     if (typeof note !== 'object') return note;
     if (!attempt(() => hasHappened(note, path, stats))) return 'earlier';
     // The result is saved, because later edits can remove the lines that show the replacement.
@@ -37,6 +40,11 @@ export class SessionFiles {
 
   noteEdit(path: string, stats: Stats): void {
     for (const key of [path, identityOf(path, stats)]) this.write(key, 'earlier');
+  }
+
+  /** Notes an edit of more files than could be listed. Without `extension`, any file may be one. */
+  noteEditsBelow(folder: string, extension = ''): void {
+    this.write(groupOf(folder, extension), 'earlier');
   }
 
   noteReplacement(path: string, stats: Stats, content: string | undefined): void {
@@ -49,6 +57,20 @@ export class SessionFiles {
     for (const key of [path, identityOf(path, stats)]) {
       attempt(() => rmSync(join(this.folder, nameOf(key)), { force: true }));
     }
+  }
+
+  /** Whether `noteEditsBelow` covers the file. A file that was created after that edit is not. */
+  private mayBeEdited(path: string, { birthtimeMs }: Stats): boolean {
+    const extensions = ['', ...(/\.\w+$/.exec(path) ?? [])];
+    const covers = (key: string): boolean => {
+      if (this.read(key) === undefined) return false;
+      const notedMs = statsOf(join(this.folder, nameOf(key)))?.mtimeMs ?? Infinity;
+      return birthtimeMs <= notedMs + WRITE_MS_MAX;
+    };
+    for (let inner = path; inner !== dirname(inner); inner = dirname(inner)) {
+      if (extensions.some((one) => covers(groupOf(dirname(inner), one)))) return true;
+    }
+    return false;
   }
 
   /** Throws without a state directory. */
@@ -67,6 +89,11 @@ export class SessionFiles {
   private write(key: string, note: Note): void {
     attempt(() => writeNote(this.folder, nameOf(key), note));
   }
+}
+
+/** Returns the key for all files below a folder that have the extension. */
+function groupOf(folder: string, extension: string): string {
+  return `below ${folder} *${extension}`;
 }
 
 /**
