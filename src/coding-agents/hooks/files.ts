@@ -14,21 +14,12 @@ import { looksGenerated } from './generated.js';
 import { jobTemporary } from './job-paths.js';
 import { isRooted, usualSpelling } from './paths.js';
 import { isWithin, pathFacts, type Roots } from './places.js';
-import { requireTracked } from './too-many.js';
+import { formsOf, type Text } from './text.js';
+import { requireTracked, requireTrackedValues } from './too-many.js';
 import type { Loss, LossDetails, Workspace } from './workspace.js';
 
+export type { Text } from './text.js';
 export type { Change, Loss, Repositories, Workspace } from './workspace.js';
-
-/**
- * A word of a command, or a path. If `computed`, part of the text is known only at run time, and
- * `value` has a placeholder or the source text for that part.
- */
-export interface Text {
-  readonly value: string;
-  readonly computed: boolean;
-  /** The forms that a computed text can take, such as `/build` for `$DIR/build`. */
-  readonly guesses?: readonly string[] | undefined;
-}
 
 export type Access = 'file:read' | 'file:write';
 
@@ -101,7 +92,11 @@ export class Files {
 
   /** Applies a `cd`. Returns the directories that are current if the change succeeds. */
   enter(directory: Text): Directories {
-    const all = this.resolved(directory, this.directories);
+    // A variable's relative values are left out, because each loop would multiply the directories.
+    const forms = formsOf(directory).filter(
+      ({ value }, at) => at === 0 || value.startsWith('~') || isRooted(value),
+    );
+    const all = forms.flatMap((form) => this.resolved(form, this.directories));
     this.directories = byPath([...this.directories.values(), ...all]);
     const targets = this.guessed(directory, this.current);
     this.current = byPath([...this.current.values(), ...targets]);
@@ -114,14 +109,15 @@ export class Files {
   }
 
   allExist(directories: Directories): boolean {
-    return [...directories.values()].every((one) => !one.computed && this.paths.exists(one.value));
+    return [...directories.values()].every(
+      (one) => !isUnknown(one) && this.paths.exists(one.value),
+    );
   }
 
   /** The current directories after changing to each of `steps`. Undefined if one is unknown. */
   after(steps: readonly Text[]): string[] | undefined {
     const paths = this.reached(steps);
-    const isUnknown = paths.some(({ value, computed }) => computed && /[$`*{]/.test(value));
-    return isUnknown ? undefined : paths.map(({ value }) => value);
+    return paths.some(isUnknown) ? undefined : paths.map(({ value }) => value);
   }
 
   /** Restores the working directories afterward, because a `cd` does not outlast its subshell. */
@@ -215,7 +211,8 @@ export class Files {
       this.addPath('file:write', { ...path, value: real }, facts);
     }
     if (recursive) this.addJunctions({ ...text, guesses });
-    this.addAccess('file:write', text, {});
+    // The deletes above already cover the guesses.
+    this.addAccess('file:write', { ...text, guesses: undefined }, {});
   }
 
   /**
@@ -302,11 +299,14 @@ export class Files {
     }
   }
 
-  /** Adds the path as written and its real path, since a policy may name either. */
+  /** Adds each form of the path as written and its real path, since a policy may name either. */
   private addAccess(action: Access, text: Text, facts: Partial<AccessFacts>): void {
-    for (const path of this.resolved(text, this.directories)) {
-      this.addPath(action, path, facts);
-      this.addPath(action, this.followed(text, path), facts);
+    requireTrackedValues(text);
+    for (const form of formsOf(text)) {
+      for (const path of this.resolved(form, this.directories)) {
+        this.addPath(action, path, facts);
+        this.addPath(action, this.followed(form, path), facts);
+      }
     }
   }
 
@@ -412,7 +412,7 @@ export class Files {
     return [...from.values()].map((directory) => {
       const spelled = this.paths.spelled(value.startsWith('\\') ? value : path, directory.value);
       if (spelled.length > PATH_LENGTH_MAX) {
-        throw new UnusableCall(`a path is longer than ${PATH_LENGTH_MAX} characters`);
+        throw new UnusableCall(`a path is longer than ${PATH_LENGTH_MAX} characters: shorten it`);
       }
       const absolute = STREAM.test(spelled) ? spelled : this.paths.cased(spelled);
       if (isRooted(path)) return { value: absolute, computed };
@@ -420,6 +420,11 @@ export class Files {
       return { value: absolute, computed: computed || directory.computed, tail: ownTail ?? tail };
     });
   }
+}
+
+/** Whether the path has a part that is known only at run time, unlike a value of a loop's list. */
+function isUnknown({ value, computed }: Path): boolean {
+  return computed && /[$`*{]/.test(value);
 }
 
 function addedText(section: string): string {

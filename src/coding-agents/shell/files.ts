@@ -6,8 +6,11 @@
 import { basename } from 'node:path';
 import { PATH_LENGTH_MAX } from '../hooks/actions.js';
 import type { Files, Text } from '../hooks/files.js';
+import { formsOf } from '../hooks/text.js';
+import { requireTrackedValues, TOO_MANY } from '../hooks/too-many.js';
+import { withoutStart } from '../targets/environment.js';
 import { printsInput } from './output.js';
-import { guessesOf } from './variables.js';
+import { GUESSES_MAX, guessesOf, unknown } from './variables.js';
 
 const names = (text: string): ReadonlySet<string> => new Set(text.split(' '));
 const shared = (programs: string, options: string) =>
@@ -59,6 +62,8 @@ const KEEPS_CONTENT = new Map([
 /** Marks a path on another machine, which can be anywhere. */
 const REMOTE = { computed: true, guesses: ['$(remote)'] };
 const ASSIGNED = /^(-{0,2}[\w.-]+)=(.*)$/s;
+/** Matches a sign of code, a list or a request's body, which can have many variables. */
+const STRUCTURED = /[\s"&|;,]|..:/;
 /** A shorter argument is within `PATH_LENGTH_MAX` in any usual directory, and needs no check. */
 const SHORT_LENGTH_MAX = PATH_LENGTH_MAX / 4;
 
@@ -142,17 +147,14 @@ export function addFilesOf(
       true,
     );
   }
-  for (const operand of operands) {
-    if (!isFile && !isPath(operand, files)) continue;
+  for (const operand of isFile ? operands : operands.flatMap((one) => pathsIn(one, files))) {
     const isWritten = WRITERS.has(program) || edits || deletes;
     if (DELETERS.has(program)) files.addDelete(operand, deletion === 'tree', program !== 'rmdir');
     else if (overwrites && !COPIERS.has(program)) files.addOverwrite(operand);
     else if (program === 'mkdir') files.addDirectory(operand);
     else if (isWritten) files.add('file:write', operand);
     if (!isWritten || program === 'mv' || edits) files.add('file:read', operand, read);
-    if (target === undefined || /\.\w+$/.test(basename(target.value).slice(1))) continue;
-    const value = `${target.value}/${basename(operand.value)}`;
-    addCopy({ value, computed: target.computed || operand.computed });
+    if (target !== undefined) for (const copy of copiesIn(target, operand)) addCopy(copy);
   }
   if (target === undefined) return;
   if (deletion === undefined) addCopy(target);
@@ -162,6 +164,21 @@ export function addFilesOf(
       { ...target, ...(/^(?![A-Z]:[\\/])[^/]*:/.test(target.value) && REMOTE) },
       true,
     );
+}
+
+/** Returns the paths that a copy of `source` has if `target` is a directory. */
+function copiesIn(target: Text, source: Text): Text[] {
+  const directories = formsOf(target).filter(
+    ({ value }) => !/\.\w+$/.test(basename(value).slice(1)),
+  );
+  const sources = formsOf(source);
+  if (directories.length * sources.length > GUESSES_MAX) return [unknown(TOO_MANY)];
+  return directories.flatMap((directory) =>
+    sources.map((name) => ({
+      value: `${directory.value}/${basename(name.value)}`,
+      computed: directory.computed || name.computed,
+    })),
+  );
 }
 
 /** Whether the command uploads its files to a gist, a snippet or a release. */
@@ -174,12 +191,14 @@ function publishes(program: string, [group, verb]: readonly Text[]): boolean {
 
 /** Adds the files that `curl` sends, as reads whose content is exposed. */
 function addUploads(args: readonly Text[], files: Files): void {
-  for (const [at, { value, computed }] of args.entries()) {
+  for (const [at, arg] of args.entries()) {
     const option = args[at - 1]?.value ?? '';
     const isBody = /^(?:-[a-zA-Z]*[dF]|--(?:data|data-binary|form|json))$/.test(option);
-    const body = isBody ? /^(?:[\w[\]-]+=)?@([^;]+)/.exec(value)?.[1] : undefined;
-    const path = /^(?:-[a-zA-Z]*T|--upload-file)$/.test(option) ? value : body;
-    if (path && path !== '-' && !isData({ value: path, computed }, files)) {
+    const isUpload = /^(?:-[a-zA-Z]*T|--upload-file)$/.test(option);
+    for (const { value, computed } of isBody || isUpload ? formsOf(arg) : []) {
+      const path = isUpload ? value : /^(?:[\w[\]-]+=)?@([^;]+)/.exec(value)?.[1];
+      if (!path || path === '-' || isData({ value: path, computed }, files)) continue;
+      requireTrackedValues(arg);
       files.add('file:read', { value: path, computed }, { printed: true });
     }
   }
@@ -197,7 +216,8 @@ function operandsOf(program: string, args: readonly Text[], files: Files): Text[
     const option = name ?? previous.replace(/^-[A-Za-z]+([oO])$/, '-$1');
     // `curl` reads the file after an `@`.
     const value = (assigned ?? whole).replace(/^@(?=[~./])/, '');
-    const text = { value, computed, guesses: value === whole ? guesses : undefined };
+    const start = whole.length - value.length;
+    const text = { value, computed, guesses: guesses?.map((one) => withoutStart(one, start)) };
     const isSkipped = skipped?.has(option) || skipped?.has(previous);
     previous = whole.startsWith('-') && name === undefined ? whole : '';
     if (isSkipped || text.value === '' || text.value === '-' || /^[<>]\(/.test(whole)) continue;
@@ -210,7 +230,14 @@ function operandsOf(program: string, args: readonly Text[], files: Files): Text[
 }
 
 export function addIfPath(text: Text, files: Files): void {
-  if (isPath(text, files)) files.add('file:read', text);
+  for (const path of pathsIn(text, files)) files.add('file:read', path);
+}
+
+/** Returns the forms of an argument that may be paths. */
+function pathsIn(text: Text, files: Files): Text[] {
+  const paths = formsOf(text).filter((form) => isPath(form, files));
+  if (paths.length > 0 && !STRUCTURED.test(text.value)) requireTrackedValues(text);
+  return paths;
 }
 
 /** Whether an argument, such as base64, is too long to name a file. */

@@ -33,7 +33,7 @@ import { DOWNLOAD, DOWNLOADED_SCRIPT, programOf, runOf, UNKNOWN_PROGRAM } from '
 import { type ReadingState, readingState } from './reading-state.js';
 import { type Runner, requireDepth } from './runner.js';
 import { REMOTE_WORKSPACE, RemoteActions, type RemoteCall, remoteCallOf } from './ssh.js';
-import { known } from './variables.js';
+import { guessesOf, known } from './variables.js';
 import { type Argument, ELIDED, joined, requireFewArguments, valuesOf } from './words.js';
 import { embeddedCommands, innerOf, isEnvironmentSetup } from './wrappers.js';
 
@@ -192,7 +192,7 @@ export class Script {
     if (name === undefined) return;
     requireDepth(outer.depth);
     const { actions, files, flow } = this.state;
-    flow.work.spendOnWords([name, ...args].map(({ value }) => value));
+    flow.work.spendOnWords([name, ...args].flatMap(guessesOf));
     const program = programOf(name);
     const inner = this.isSetup(program, args) ? undefined : innerOf(program, args);
     const computed = outer.computed || [name, ...args].some((word) => word.computed);
@@ -385,6 +385,7 @@ export class Script {
   /** Adds the file reads and writes of a redirection. */
   private redirect({ operator, target }: Redirect): void {
     for (const path of target ? this.valuesOf(target) : []) {
+      this.state.flow.work.spendOnWords(guessesOf(path));
       const isDescriptor = operator.endsWith('&') && /^\d*-?$/.test(path.value);
       if (isDescriptor || path.value === ELIDED || /^[<>]\(/.test(path.value)) continue;
       if (/^&?>[|&]?$/.test(operator)) this.state.files.addOverwrite(path);
@@ -407,7 +408,9 @@ export class Script {
 
   /** Not every use of a variable is resolved, so a path that is assigned to one counts as read. */
   private mayBeRead(word: Word): void {
-    for (const text of valuesOf(word, this.state.flow)) addIfPath(text, this.state.files);
+    for (const { value, computed } of valuesOf(word, this.state.flow)) {
+      addIfPath({ value, computed }, this.state.files);
+    }
   }
 
   /** Whether a job pipes a download into this shell, as in `curl URL | sh`, to install a tool. */

@@ -4,6 +4,7 @@
  */
 import { COMMAND_BYTES_MAX, requireFewVariables, UnusableCall } from '../hooks/actions.js';
 import type { Text } from '../hooks/files.js';
+import { byKnownText } from '../hooks/text.js';
 import { TOO_MANY } from '../hooks/too-many.js';
 
 /** The most values of one text. A loop can list as many as a command can have arguments. */
@@ -12,8 +13,6 @@ export const GUESSES_MAX = 1_000;
 const COMBINATIONS_MAX = 16;
 /** Comparing longer guesses for each part of a text would take quadratic time. */
 const COMPARED_LENGTH_MAX = 256;
-/** Matches what stands for an unknown part in a guess. */
-const PLACEHOLDER = /\$(?:\([^$)]*\)|\{[^$}]*\}|\w+|[@*])/g;
 const ASSIGNMENT = /\b(\w+)\+?=/g;
 
 /** Never changed in place, so that a branch can keep the earlier state without a copy. */
@@ -45,15 +44,7 @@ function representatives(guesses: readonly string[]): string[] {
   const distinct = [...new Set(guesses)];
   if (distinct.length <= COMBINATIONS_MAX) return distinct;
   if (distinct.includes(TOO_MANY)) return [TOO_MANY];
-  const byKnownText = new Map<string, string[]>();
-  for (const guess of distinct) {
-    const text = guess.replace(PLACEHOLDER, '');
-    const forms = byKnownText.get(text) ?? [];
-    forms.push(guess);
-    byKnownText.set(text, forms);
-  }
-  return [...byKnownText.values()].flatMap((forms) => {
-    forms.sort((one, other) => one.length - other.length);
+  return [...byKnownText(distinct).values()].flatMap((forms) => {
     const unrooted = forms.findIndex((form) => form.startsWith('$'));
     return forms.filter((_, at) => at === 0 || at === unrooted || at === forms.length - 1);
   });
@@ -102,12 +93,14 @@ export function mergedVariables(one: Variables, other: Variables): Variables {
 }
 
 /**
- * Makes every variable that `source` may assign unknown, for code that runs repeatedly or later.
+ * Lets every variable that a loop's `source` may assign have any value. The value from before the
+ * loop stays among its guesses, because the first round uses it.
  */
 export function withoutAssigned(variables: Variables, source: string): Variables {
   const all = new Map(variables);
-  for (const [, name = ''] of source.matchAll(ASSIGNMENT)) {
-    if (all.has(name)) all.set(name, oneOf(name, []));
+  for (const name of new Set([...source.matchAll(ASSIGNMENT)].map((match) => match[1] ?? ''))) {
+    const before = variables.get(name);
+    if (before !== undefined) all.set(name, oneOf(name, [before, oneOf(name, [])]));
   }
   return all;
 }

@@ -136,7 +136,7 @@ export class Commands {
     const documents = args.filter((arg) => arg.document);
     const input = [...piped, ...documents].map((one) => one.document?.content ?? one);
     this.runner.run([program, ...args], position.key, input);
-    // The POSIX reader checks only the deletes of an argument with several values.
+    // A program may open any value of an argument, so values that are not tracked block the call.
     if (!/^\w+-\w+$|^echo$/.test(name)) {
       for (const { value, computed } of piped) if (computed) requireTracked(value);
       for (const option of args.flatMap((arg) => arg.options ?? [])) addIfPath(option, files);
