@@ -46,6 +46,7 @@ import { catalogOf } from '#http/problems/catalog.js';
 import { errorsPage } from '#http/problems/errors-page.js';
 import { ClientAddresses } from '#http/request/client-address.js';
 import { RequestIds } from '#http/request/request-id.js';
+import { fixedBody } from '#http/response/entity-tag.js';
 import type { ExchangeHost } from '#http/routes/exchange.js';
 import { openApiDocument } from '#http/routes/openapi.js';
 import type { Readiness } from '#http/routes/probe-routes.js';
@@ -272,7 +273,7 @@ export class FrontServer {
     const { services, options } = this;
     this.push.register(this.http);
     for (const forwardAuth of this.forwardAuths.values()) forwardAuth.register(this.http);
-    let document: unknown;
+    const served = { routes: this.routes, authentications: AUTHENTICATIONS };
     const server = new RouteServer({
       routes: [...this.routes, ...scimRoutes],
       host: this.host,
@@ -293,14 +294,8 @@ export class FrontServer {
         random: services.random,
         log: services.log,
         readiness: () => this.readiness,
-        errorsPage: () => errorsPage(this.host.catalog),
-        openApi: () => {
-          document ??= openApiDocument(
-            { routes: this.routes, authentications: AUTHENTICATIONS },
-            options.version,
-          );
-          return document;
-        },
+        errorsPage: fixedBody(() => errorsPage(this.host.catalog)),
+        openApi: fixedBody(() => JSON.stringify(openApiDocument(served, options.version))),
       },
       hmacKey: Buffer.from(options.hmacKey),
       bearers: {

@@ -1,7 +1,7 @@
 /** Serves the `halod` bundle, so that device owners need no package installation. */
 import { readFileSync } from 'node:fs';
 import { string } from 'superstruct';
-import { entityTag } from '#http/response/entity-tag.js';
+import { fixedBody } from '#http/response/entity-tag.js';
 import { defineRoute } from '#http/routes/route.js';
 import { programFile } from '#runtime/program-file.js';
 
@@ -12,7 +12,7 @@ const HEADERS = {
   'x-content-type-options': 'nosniff',
 };
 
-let bundle: { readonly body: Buffer; readonly entityTag: string } | undefined;
+const bundle = fixedBody(() => readFileSync(programFile('cli/halod.js')));
 
 export const halodRoute = defineRoute({
   operationId: 'downloadHalod',
@@ -26,11 +26,5 @@ export const halodRoute = defineRoute({
   answers: [
     { status: 200, description: 'The file.', mediaType: 'text/javascript', body: string() },
   ],
-  handle: () => {
-    if (bundle === undefined) {
-      const body = readFileSync(programFile('cli/halod.js'));
-      bundle = { body, entityTag: entityTag(body) };
-    }
-    return { status: 200, headers: HEADERS, ...bundle };
-  },
+  handle: () => ({ status: 200, headers: HEADERS, ...bundle() }),
 });

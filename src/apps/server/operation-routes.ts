@@ -1,4 +1,5 @@
 /** Routes for probes and status, and for static content: the console, `halod` and API docs. */
+
 import {
   array,
   boolean,
@@ -9,6 +10,7 @@ import {
   string,
   unknown,
 } from 'superstruct';
+import type { FixedBody } from '#http/response/entity-tag.js';
 import { PAGE_HEADERS } from '#http/response/html-page.js';
 import { probeRoutes } from '#http/routes/probe-routes.js';
 import { defineRoute } from '#http/routes/route.js';
@@ -20,8 +22,8 @@ import type { StatusDocument } from './services.js';
 declare module '#http/routes/route.js' {
   interface RouteContext {
     readonly status: () => Promise<StatusDocument>;
-    readonly openApi: () => unknown;
-    readonly errorsPage: () => string;
+    readonly openApi: () => FixedBody;
+    readonly errorsPage: () => FixedBody;
   }
 }
 
@@ -35,7 +37,7 @@ const openApi = defineRoute({
     { status: 200, description: 'The OpenAPI document.', body: record(string(), unknown()) },
   ],
   caching: 'entity-tag',
-  handle: (_call, context) => ({ status: 200, body: context.openApi() }),
+  handle: (_call, context) => ({ status: 200, ...context.openApi() }),
 });
 
 const errors = defineRoute({
@@ -46,9 +48,7 @@ const errors = defineRoute({
   callers: ['anyone'],
   answers: [{ status: 200, description: 'An HTML page.', mediaType: 'text/html', body: string() }],
   caching: 'entity-tag',
-  handle: (_call, { errorsPage }) => {
-    return { status: 200, headers: PAGE_HEADERS, body: Buffer.from(errorsPage()) };
-  },
+  handle: (_call, { errorsPage }) => ({ status: 200, headers: PAGE_HEADERS, ...errorsPage() }),
 });
 
 const statusShape = open({

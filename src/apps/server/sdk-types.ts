@@ -9,7 +9,7 @@ import type { sentCall } from '#actors/calls/schemas.js';
 import type { SentAdmission } from '#client/admissions/admission-requests.js';
 import type { Admission } from '#client/admissions/admission-types.js';
 import type { ConnectionAdmission } from '#client/admissions/connection-types.js';
-import type { BodyOf, ResponseOf } from '#client/api/operations.js';
+import type { BodyOf, ResponseOf, Sent } from '#client/api/operations.js';
 import type { HoldRequest } from '#client/budgets/hold-types.js';
 import type { CallRecord } from '#client/calls/call-record.js';
 import type { ReleaseConfig } from '#client/releases/assignment.js';
@@ -32,6 +32,9 @@ type Differences<Sdk, Server> =
   | `only in the SDK: ${Exclude<FieldsOf<Sdk>, FieldsOf<Server> | OpenFields>}`
   | `only on the server: ${Exclude<FieldsOf<Server>, FieldsOf<Sdk> | OpenFields>}`;
 
+/** Fails to compile unless the server accepts every value, also in what it requires. */
+type Accepted<Sdk extends Server, Server> = Sdk;
+
 type None<Found extends never> = Found;
 
 export type SdkDifferences = [
@@ -42,4 +45,11 @@ export type SdkDifferences = [
   None<Differences<CallRecord, Infer<typeof sentCall>>>,
   None<Differences<UsageRecord, Infer<typeof usageRecord>>>,
   None<Differences<ReleaseConfig[], ResponseOf<'GET /api/v1/releases'>['items']>>,
+];
+
+export type SdkRequests = [
+  Accepted<SentAdmission, BodyOf<'POST /api/v1/admissions'>['admissions'][number]>,
+  Accepted<HoldRequest, BodyOf<'POST /api/v1/holds'>>,
+  Accepted<CallRecord, Sent<Infer<typeof sentCall>>>,
+  Accepted<UsageRecord, Sent<Infer<typeof usageRecord>>>,
 ];

@@ -22,7 +22,7 @@ export type ResponseOf<Name extends OperationName> = Operations[Name]['response'
  * A value as a client may send it. A word can be any text, because it often comes from a user, and
  * the server validates it. An optional field can be undefined, which leaves it out.
  */
-type Sent<Value> = Value extends string
+export type Sent<Value> = Value extends string
   ? string
   : Value extends object
     ? { readonly [Key in keyof Value]: Sent<Value[Key]> | Extract<Value[Key], undefined> }

@@ -24,6 +24,20 @@ export function serializedOperation<Name extends OperationName>(
   return { method, url, body };
 }
 
+/** For an operation whose body has the JSON `text` in one field. */
+export function splicedOperation<
+  Name extends OperationName,
+  Field extends keyof BodyOf<Name> & string,
+>(
+  name: Name,
+  field: Field,
+  text: string,
+  otherFields: Omit<BodyOf<Name>, Field>,
+): SerializedRequest<ResponseOf<Name>> {
+  const others = JSON.stringify(otherFields).slice(1, -1);
+  return serializedOperation(name, `{${others && `${others},`}"${field}":${text}}`);
+}
+
 /** For an operation whose body has the serialized `items` in its field `list`. */
 export function batchOperation<
   Name extends OperationName,
@@ -34,6 +48,5 @@ export function batchOperation<
   items: readonly string[],
   otherFields: Omit<BodyOf<Name>, List>,
 ): SerializedRequest<ResponseOf<Name>> {
-  const others = JSON.stringify(otherFields).slice(1, -1);
-  return serializedOperation(name, `{${others && `${others},`}"${list}":[${items.join()}]}`);
+  return splicedOperation(name, list, `[${items.join()}]`, otherFields);
 }

@@ -9,6 +9,27 @@ export function entityTag(body: string | Buffer): string {
   return `"${hash('sha256', body, 'base64url').slice(0, TAG_LENGTH)}"`;
 }
 
+/** A body that never changes. */
+export interface FixedBody {
+  readonly body: Buffer;
+  readonly entityTag: string;
+}
+
+/**
+ * Returns a function that builds the body once. All responses share its buffer, so that clients
+ * that do not read theirs hold no copies.
+ */
+export function fixedBody(build: () => string | Buffer): () => FixedBody {
+  let fixed: FixedBody | undefined;
+  return () => {
+    if (fixed === undefined) {
+      const body = Buffer.from(build());
+      fixed = { body, entityTag: entityTag(body) };
+    }
+    return fixed;
+  };
+}
+
 /** Whether `If-None-Match` includes the tag, by the weak comparison that it requires. */
 export function matchesEntityTag(ifNoneMatch: string, tag: string): boolean {
   if (ifNoneMatch.trim() === '*') return true;

@@ -7,6 +7,7 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { ListenAddress } from '#command-line/options/option-values.js';
 import { ConnectionWatch } from '#http/front/connection-watch.js';
+import { mergeTinyChunks } from '#http/front/merge-chunks.js';
 import type { Dialect } from '#pricing/usage.js';
 import { describe } from '#runtime/failure.js';
 import type { Log } from '#runtime/log/log.js';
@@ -81,6 +82,7 @@ export class Listener {
 
   private async serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
     this.watch.began(response);
+    mergeTinyChunks(request);
     const identified = response as IdentifiedResponse;
     identified.requestId = newRequestId(this.options.random);
     identified.serverUrl = this.options.serverUrl();

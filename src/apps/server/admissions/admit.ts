@@ -54,7 +54,7 @@ import { delay } from '#runtime/time/clock.js';
 import type { EvidenceEvent } from '#storage/evidence-store.js';
 import type { AcceptedSettings } from '#storage/writes/accepted-settings.js';
 import { callerToken } from './caller-token.js';
-import { type IdentifiedCaller, identify, kindOf } from './identify.js';
+import { type IdentifiedCaller, identify, kindOf, rejectedTokenCaller } from './identify.js';
 import type { admissionRequest } from './schemas.js';
 import { noteIfUnbudgeted } from './unbudgeted-calls.js';
 
@@ -127,7 +127,8 @@ export async function admit(
       error instanceof Denial
         ? { code: error.code, detail: error.message, retryable: false, ...error.facts }
         : await context.reportOf(error, request.recheck ? undefined : request.clientAddress);
-    return { admitted: false, ...identity?.identified, ...report };
+    const caller = identity ? undefined : await rejectedTokenCaller(request, error, context);
+    return { admitted: false, ...(caller && { caller }), ...identity?.identified, ...report };
   }
 }
 

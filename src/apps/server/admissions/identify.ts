@@ -5,7 +5,7 @@
  * agent token, a device credential, or of a kind that a module adds (`kinds`), such as an API key.
  */
 
-import { agentContextOf, callerOf, holderOf, isFor } from '#actors/agents/claims.js';
+import { agentContextOf, type Claims, callerOf, holderOf, isFor } from '#actors/agents/claims.js';
 import { agents } from '#actors/agents/contract.js';
 import type { CredentialKind, Identification } from '#actors/agents/credential-kind.js';
 import { agentProblems } from '#actors/agents/problems.js';
@@ -14,12 +14,13 @@ import { budgetsFile } from '#actors/budgets/settings.js';
 import type { AgentCredential } from '#actors/decisions/credential.js';
 import { allowedId, allowedUser, devices } from '#actors/devices/contract.js';
 import { deviceProblems } from '#actors/devices/problems.js';
-import type { AdmissionRequest, Identified } from '#client/admissions/admission-types.js';
+import type { AdmissionRequest, Caller, Identified } from '#client/admissions/admission-types.js';
 import { MODEL_AUDIENCE } from '#coding-agents/settings/commands.js';
 import { httpProblems } from '#http/problems/problems.js';
 import type { RouteContext } from '#http/routes/route.js';
 import { digestOf, isWellFormedSecret } from '#identity/secrets.js';
 import { modelListsOf, teamsFile } from '#policy/files/teams-file.js';
+import { CodedError } from '#runtime/failure.js';
 import { problemError } from '#runtime/problem.js';
 import { isSignInOn } from '../agent-sign-in/availability.js';
 
@@ -106,7 +107,28 @@ async function identifyAgent(
   }
   const expiresAt = new Date(claims.exp * 1000).toISOString();
   const credential = { caller, agent: agentContextOf(claims) };
+  return { caller: withTeamsAndRun(caller, teams, claims), identity, expiresAt, watch, credential };
+}
+
+/**
+ * Returns whom an agent token names, if Halos signed it and `error` rejects it. A gateway can then
+ * record the call even if it has never seen the token, and a job learns that it was stopped.
+ */
+export async function rejectedTokenCaller(
+  { credential }: AdmissionRequest,
+  error: unknown,
+  { agentTokens }: RouteContext,
+): Promise<Caller | undefined> {
+  if (!(error instanceof CodedError && error.code in agentProblems)) return undefined;
+  const claims = await agentTokens.keys.verify(credential);
+  return claims && withTeamsAndRun(callerOf(claims), [], claims);
+}
+
+function withTeamsAndRun(
+  caller: Omit<Caller, 'teams'>,
+  teams: Caller['teams'],
+  claims: Claims,
+): Caller {
   const { run } = claims.halo.root;
-  const identified = run === undefined ? { teams, ...caller } : { teams, run, ...caller };
-  return { caller: identified, identity, expiresAt, watch, credential };
+  return run === undefined ? { teams, ...caller } : { teams, run, ...caller };
 }

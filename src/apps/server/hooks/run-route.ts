@@ -7,7 +7,7 @@ import { array, type Infer, optional } from 'superstruct';
 import { calls, type RecordedCall } from '#actors/calls/contract.js';
 import type { CallPosition } from '#actors/calls/records/call-store.js';
 import { decisions } from '#actors/decisions/contract.js';
-import { classOf, type OutcomeClass } from '#client/calls/outcomes.js';
+import { type CallOutcome, classOf, type OutcomeClass } from '#client/calls/outcomes.js';
 import { httpProblems } from '#http/problems/problems.js';
 import { defineRoute, type RouteContext } from '#http/routes/route.js';
 import { count, fields, integerBetween, name, yesOrNo } from '#http/schema/schema.js';
@@ -24,13 +24,24 @@ const SESSIONS_MAX = 100;
 /** The classes with which Halos stops a call, as opposed to failures of a provider or a client. */
 const STOPPED: readonly OutcomeClass[] = ['denied', 'waiting', 'unauthenticated'];
 
+/**
+ * The outcomes of an MCP server with `auth: user`. A client connects to each server that the
+ * repository lists for its users, whether or not the job needs it.
+ */
+const NEEDS_USER: readonly string[] = [
+  'user_required',
+  'connection_required',
+] satisfies CallOutcome[];
+
 const runReport = fields({
   modelCalls: count('The model calls that the gateways have recorded so far.'),
   microusd: count('Their cost in millionths of a US dollar.'),
   isComplete: yesOrNo('False if the search for the calls was cut short.'),
   denials: array(
     fields({
-      kind: name('`model`, `tool` or `tunnel`.'),
+      kind: name(
+        '`model`, `tool`, `tunnel`, or `server` for an MCP server that serves only users.',
+      ),
       target: name('The model, tool or host.'),
       outcome: name('The error code.'),
     }),
@@ -99,7 +110,9 @@ function denialsAmong(found: readonly RecordedCall[]): RunReport['denials'] {
     if (outcome === 'ok') succeededLater.add(key);
     const isStillWaiting = classOf(outcome) === 'waiting' && !succeededLater.has(key);
     if (classOf(outcome) === 'denied' || isStillWaiting) {
-      denials.set(`${key} ${outcome}`, { kind, target, outcome });
+      // The record of a tool call names SERVER/TOOL, and that of a handshake only the server.
+      const isUnusedServer = NEEDS_USER.includes(outcome) && !target.includes('/');
+      denials.set(`${key} ${outcome}`, { kind: isUnusedServer ? 'server' : kind, target, outcome });
     }
   }
   return [...denials.values()].slice(0, DENIALS_MAX);

@@ -10,6 +10,7 @@ import { createServer } from '#runtime/node-http.js';
 import { headBytesMax } from '../../request/head-limit.js';
 import { type ConnectionTimeouts, ConnectionWatch } from '../connection-watch.js';
 import type { HttpServer, HttpServerHost, RequestHandler, WebSocketRoute } from '../http-server.js';
+import { mergeTinyChunks } from '../merge-chunks.js';
 import { isUpgradeRequest } from '../web-socket-handshake.js';
 import { Connection, type Serve } from './connection.js';
 import { PortableRequest } from './request.js';
@@ -56,6 +57,7 @@ export class PortableServer implements HttpServer {
     Object.assign(server, { httpAllowHalfOpen: true });
     const enqueuing = (serve: Serve) => (message: IncomingMessage, response: ServerResponse) => {
       this.watch.began(response);
+      mergeTinyChunks(message);
       this.connections.get(message.socket)?.enqueue(response, serve);
     };
     server.on('connection', (socket) => this.add(socket));

@@ -1,9 +1,11 @@
 /** The hook's routes with a workload's token. No command is ever run. */
 
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import t from 'tap';
 import { slackMessage } from '#actors/audit-export/slack.js';
+import { GATEWAY_AUDIENCE } from '#apps/gateway/admission/credentials.js';
 import { ERROR_STATUS } from '#apps/gateway/errors.js';
 import { HOOKS_AUDIENCE } from '#identity/job.js';
 import { summaryText } from '#summaries/summary-text.js';
@@ -15,6 +17,8 @@ import {
   TOOLS,
 } from '#test/fixtures/agents/issuer.js';
 import { exchanged, PUBLIC_URL, postForm } from '#test/fixtures/agents/site.js';
+import { call } from '#test/fixtures/gateway/client.js';
+import { spawnPatientGateway, writeGatewayFiles } from '#test/fixtures/gateway/site.js';
 import {
   COMMIT,
   commandBody,
@@ -240,27 +244,55 @@ t.test('a job’s report has every outcome with which a gateway stops a call', a
   const { token } = (await server.admin('POST', '/api/v1/gateways', { name: 'stops' })).json;
   let job = 0;
   /** Returns the report of a new job that has made calls of one kind with these outcomes. */
-  const reportAfter = async (kind: string, ...outcomes: string[]) => {
+  const reportAfter = async (called: object, ...outcomes: string[]) => {
     job += 1;
     const run = { ...RUN, id: '31/1', job: `${job}` };
     const records = outcomes.map((outcome, index) => {
       const call = { requestId: `stop-${job}-${index}`, at: new Date().toISOString() };
-      return { ...call, agent: 'builder', kind, outcome, run };
+      return { ...call, ...called, agent: 'builder', outcome, run };
     });
     const body = { batchId: `stops-${job}`, hasRuns: true, records };
     await server.call('POST', '/api/v1/calls', { token, body });
     const own = { token: await tokenOfRun('31', { check_run_id: run.job }) };
     const { stoppedBy, denials } = (await server.call('GET', '/api/v1/hooks/run', own)).json.report;
-    return [stoppedBy, denials.map(({ outcome }: { outcome: string }) => outcome)];
+    return [stoppedBy, denials.map(({ kind, outcome }: any) => `${kind} ${outcome}`)];
   };
+  const model = { kind: 'model', model: 'large' };
   for (const [code, status] of Object.entries(ERROR_STATUS)) {
-    const expected = [403, 429].includes(status) ? [code, [code]] : [undefined, []];
-    t.strictSame(await reportAfter('model', code), status === 401 ? [code, []] : expected, code);
+    const kind = ['user_required', 'connection_required'].includes(code) ? 'server' : 'model';
+    const expected = [403, 429].includes(status) ? [code, [`${kind} ${code}`]] : [undefined, []];
+    t.strictSame(await reportAfter(model, code), status === 401 ? [code, []] : expected, code);
   }
-  t.strictSame(await reportAfter('model', 'of_a_custom_gateway'), [undefined, []]);
-  t.strictSame(await reportAfter('model', 'rate_limit_exceeded', 'ok'), [undefined, []]);
-  t.strictSame(await reportAfter('tool', 'credential_invalid'), [undefined, []]);
-  t.strictSame(await reportAfter('tool', 'user_required', 'ok'), [undefined, ['user_required']]);
+  t.strictSame(await reportAfter(model, 'of_a_custom_gateway'), [undefined, []]);
+  t.strictSame(await reportAfter(model, 'rate_limit_exceeded', 'ok'), [undefined, []]);
+  const tool = { kind: 'tool', tool: 'ops/deploy' };
+  t.strictSame(await reportAfter(tool, 'credential_invalid'), [undefined, []]);
+  t.strictSame(await reportAfter(tool, 'user_required', 'ok'), [undefined, ['tool user_required']]);
+  const handshake = { kind: 'tool', tool: 'ops' };
+  t.strictSame(await reportAfter(handshake, 'user_required'), [
+    undefined,
+    ['server user_required'],
+  ]);
+  t.strictSame(await reportAfter(handshake, 'killed'), [undefined, ['tool killed']]);
+});
+
+t.test('a job whose team was killed before its first model call learns of it', async (t) => {
+  const { token } = (await server.admin('POST', '/api/v1/gateways', { name: 'new' })).json;
+  const files = writeGatewayFiles(installation.directory, 'http://127.0.0.1:1', { budgets: [] });
+  writeFileSync(join(files, 'token'), token);
+  const gateway = spawnPatientGateway(files, server.url);
+  t.teardown(() => gateway.stop('SIGKILL'));
+  await gateway.ready();
+  const subject = await site.cluster.token('helper', runClaims('32'));
+  const forModels = await exchanged(server, exchangeForm(subject, { audience: GATEWAY_AUDIENCE }));
+  await server.admin('PUT', '/api/v1/kill-list/team/support', WHY);
+  t.teardown(() => server.admin('DELETE', '/api/v1/kill-list/team/support'));
+  t.equal((await call(gateway.url, forModels)).outcome, '403 killed');
+  const own = { token: await jobToken(server, site, runClaims('32'), 'helper') };
+  const stoppedBy = async () =>
+    (await server.call('GET', '/api/v1/hooks/run', own)).json.report.stoppedBy;
+  await eventually(async () => (await stoppedBy()) !== undefined, 30_000, 'the record');
+  t.equal(await stoppedBy(), 'killed');
 });
 
 t.test('without a run, an approval belongs to the holder key', async (t) => {

@@ -6,7 +6,7 @@
 
 import { Pool } from 'undici';
 import { findCredentials } from '#audit/masking/credentials.js';
-import { serializedOperation } from '#client/api/serialized.js';
+import { splicedOperation } from '#client/api/serialized.js';
 import { fromJson, isRecord } from '#runtime/json.js';
 import { type Random, uuidV7 } from '#runtime/random.js';
 import type { Clock } from '#runtime/time/clock.js';
@@ -82,23 +82,25 @@ export class ShadowQueue {
       const text = Buffer.from(latin1, 'latin1').toString();
       const response = isStream ? assembled(text) : (fromJson(text) as { usage?: unknown });
       const usage = isRecord(response.usage) ? response.usage : undefined;
-      const production = JSON.stringify({ response, usage, latencyMs: Math.round(latencyMs) });
+      const production = { response, usage, latencyMs: Math.round(latencyMs) };
       const id = uuidV7(this.random, this.clock.wallMs());
-      const job = `{"id":"${id}","request":${body.toString()},"production":${production}}`;
+      const job = splicedOperation('POST /api/v1/shadow-jobs', 'request', body.toString(), {
+        id,
+        production,
+      });
       // A job is stored, so all of it is scanned: a summary or a reply can repeat a secret.
-      if (this.settings.skipsSecrets && findCredentials(job, 1).length > 0) {
+      if (this.settings.skipsSecrets && findCredentials(job.body, 1).length > 0) {
         this.counts.withheld += 1;
         return;
       }
-      const { method, url } = serializedOperation('POST /api/v1/shadow-jobs', job);
       const { statusCode, body: receipt } = await this.pool.request({
-        method,
-        path: this.pathPrefix + url,
+        method: job.method,
+        path: this.pathPrefix + job.url,
         headers: {
           authorization: `Bearer ${this.settings.token}`,
           'content-type': 'application/json',
         },
-        body: job,
+        body: job.body,
       });
       await receipt.dump();
       this.counts[statusCode < 300 ? 'sent' : 'failed'] += 1;
