@@ -8,6 +8,7 @@ export const SLOW = [
   'actors/agents/exchange',
   'actors/agents/watch',
   'actors/api-keys/year',
+  'actors/api-keys/year-of-policies',
   'actors/audit-chain/commands',
   'actors/audit-chain/export',
   'actors/audit-chain/reading',
