@@ -1,5 +1,6 @@
 /** What counts as an outage for the hook and the token helper. No command is run. */
 import t, { type Test } from 'tap';
+import { Timeouts } from '#apps/halod/hook/timeouts.js';
 import { WRITE_DEADLINE_MS } from '#runtime/actors/actor.js';
 import { selfSigned } from '../../fixtures/http/certificate.js';
 import { matches } from '../../fixtures/match.js';
@@ -234,11 +235,19 @@ for (const delayMs of [1_300, 4_000]) {
 }
 
 t.test('while tool calls hang, the probe keeps the waits short, for two minutes', async (t) => {
-  const { state, hook, probe } = await afterTimeout(t);
+  const { state, stateDirectory, clock, hook, after, probe } = await afterTimeout(t);
+  const timeouts = new Timeouts(stateDirectory, clock);
+  const hungAtMs: number[] = [];
+  state.calls = (response) => {
+    if (timeouts.isServerHung) hungAtMs.push(state.elapsedMs);
+    state.hang(response);
+  };
+  const startMs = state.elapsedMs;
   t.equal(await probe(), 120_000, 'although the server responds to every other request');
-  const beforeMs = state.elapsedMs;
-  t.equal(await hook(), 'allowed');
-  t.equal(state.elapsedMs - beforeMs, 1_000);
+  t.equal(hungAtMs[0], startMs + 5_000);
+  t.ok(hungAtMs.at(-1)! >= startMs + 115_000);
+  state.calls = after(1_300, FORBIDDEN);
+  matches(t, await hook(), /forbidden/, 'the short waits end with the probe');
 });
 
 t.test('a prompt failure ends the probe and the short waits', async (t) => {

@@ -58,8 +58,13 @@ export async function runProbe(
   const endMs = clock.monotonicMs() + PROBE_MS_MAX;
   const isNeeded = (): boolean =>
     timeouts.hasRecent && newest.value === process.pid && (isDevice(caller) || !caller.isFinished);
-  while (isNeeded() && clock.monotonicMs() < endMs) {
+  while (isNeeded()) {
     const startMs = clock.monotonicMs();
+    if (startMs >= endMs) {
+      // Without a probe, short timeouts would hide a server that recovers but responds slowly.
+      timeouts.requireConfirmation();
+      return;
+    }
     try {
       await requests.callInFull(operation('POST /api/v1/hooks/calls', { body }));
       return;

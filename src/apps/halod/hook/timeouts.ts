@@ -51,6 +51,11 @@ export class Timeouts {
     this.latestAtMs.value = nowMs;
   }
 
+  /** Restores the normal timeout. One more timeout is then enough to confirm the hang again. */
+  requireConfirmation(): void {
+    this.confirmedAtMs.value = 0;
+  }
+
   clear(): void {
     this.latestAtMs.value = 0;
     this.confirmedAtMs.value = 0;
