@@ -24,9 +24,13 @@ export function totalIn(report: Report | undefined): UncheckedCalls | undefined 
 }
 
 /**
- * Returns how many calls `total` adds to the stored one. That is negative for a report that a newer
- * one has overtaken. Another first call means that the device has lost its count, and begun anew.
+ * Returns how many calls `total` adds to the stored total. The result is negative for a report that
+ * a newer one has overtaken.
  */
 export function addedCalls(total: UncheckedCalls, stored: UncheckedCalls | undefined): number {
-  return stored?.firstAtMs === total.firstAtMs ? total.calls - stored.calls : total.calls;
+  // A different first call means that the device has lost its count, and has started a new one.
+  if (stored?.firstAtMs !== total.firstAtMs) return total.calls;
+  const difference = total.calls - stored.calls;
+  // A device that was restored from a backup reports a lower total. Its last call is still new.
+  return total.lastAtMs > stored.lastAtMs ? Math.max(difference, 1) : difference;
 }

@@ -298,3 +298,23 @@ onEachBackend(
     );
   },
 );
+
+onEachBackend(
+  'the unchecked calls of a device that was restored from a backup are audited',
+  WANTED,
+  async (one, _two, t) => {
+    const device = await enroll(one);
+    for (const [calls, lastAtMs] of [
+      [10, 2_000],
+      [5, 3_000],
+      [7, 4_000],
+    ]) {
+      await report(one, device, { calls, firstAtMs: 1_000, lastAtMs }, { kind: 'halod.unchecked' });
+    }
+    const outages = (await one.recorded()).filter(({ kind }) => kind === 'hook.outage');
+    t.strictSame(
+      outages.map(({ data }) => (data as { calls: number }).calls),
+      [10, 1, 2],
+    );
+  },
+);
