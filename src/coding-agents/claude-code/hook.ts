@@ -75,8 +75,9 @@ export const hook: HookPart = {
   decisionOutput,
   // `claude -p` runs the prompt hook, but does not show its message.
   showsNotices: (_, environment) => !isPrintMode(environment),
-  // Cursor is not known to show a message with a call that it runs.
-  showsCallNotices: (event, environment) => !isCursorEvent(event) && !isPrintMode(environment),
+  // Claude Code hides the messages of a subagent's calls, and Cursor is not known to show any.
+  showsCallNotices: (event, environment) =>
+    event['agent_id'] === undefined && !isCursorEvent(event) && !isPrintMode(environment),
   noticeOutput,
 };
 

@@ -1,8 +1,13 @@
 /** The warning and the count of tool calls that an outage allows. No command is run. */
+import { once } from 'node:events';
+import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
+import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { UNCHECKED_REPORT_KIND } from '#coding-agents/unchecked-calls.js';
+import { UNCHECKED_REPORT_KIND, uncheckedCallsIn } from '#coding-agents/unchecked-calls.js';
 import { matches } from '../../fixtures/match.js';
 import { laptop, problem, reply } from './fixtures/outage-laptop.js';
+import { enrolledAt } from './fixtures/scripted-server.js';
 
 const DOWN = problem(503, 'store_unavailable');
 const TEXT =
@@ -116,4 +121,58 @@ t.test('observe mode, which would allow the calls anyway, neither warns nor coun
   await output();
   state.all = DOWN;
   t.equal(await output(), SYSTEM_MESSAGE, 'enforce mode warns again');
+});
+
+t.test('a call that a gateway decides is unchecked only if it has SQL', async (t) => {
+  const { state, eventOf, run, report } = await duringOutage(t);
+  const args = ['hook', 'codex', '--wait', '0s', '--gateway-mcp', 'ops'];
+  const event = eventOf('mcp__ops__query');
+  matches(t, await run(args, event), { exitCode: 0, out: /^$/ });
+  const withSql = { ...event, tool_input: { sql: 'DROP TABLE orders' } };
+  t.equal((await run(args, withSql)).out, SYSTEM_MESSAGE);
+  state.all = undefined;
+  t.strictSame(await report(), [1]);
+});
+
+t.test('an old outage whose record cannot be removed does not hide the warning', async (t) => {
+  const { state, stateDirectory, output } = await duringOutage(t);
+  // Unlike a read-only file, a directory cannot be unlinked even by root.
+  mkdirSync(join(stateDirectory.path, 'hook-in-outage'));
+  state.elapsedMs += 9 * 3_600_000;
+  t.equal(await output(), SYSTEM_MESSAGE);
+});
+
+t.test('the warning accompanies the notice of a stopped server on this machine', async (t) => {
+  const { home, eventOf, output, run } = await duringOutage(t);
+  await output('claude-code', eventOf(), PRINT_MODE);
+  const listener = createServer().listen(0, '127.0.0.1');
+  await once(listener, 'listening');
+  enrolledAt(home, `http://127.0.0.1:${(listener.address() as AddressInfo).port}`);
+  await once(listener.close(), 'close');
+  const { out } = await run(['prompt', 'claude-code']);
+  matches(t, out, /Halos is not running at .*Some tool calls ran unchecked/);
+});
+
+t.test('a damaged count still gives a report that the server can read', async (t) => {
+  const { state, stateDirectory, clock, output, report } = await duringOutage(t);
+  await output();
+  const { path } = stateDirectory;
+  const name = readdirSync(path).find((one) => one.startsWith('hook-unchecked'))!;
+  for (const damaged of ['999999999999999\n', '-00000000000001\n', '\0'.repeat(16), '00179']) {
+    writeFileSync(join(path, name), damaged);
+    state.all = DOWN;
+    await output();
+    const lastAtMs = clock.wallMs();
+    state.all = undefined;
+    await report();
+    const { data = {} } = state.reports.find(({ kind }) => kind === UNCHECKED_REPORT_KIND) ?? {};
+    t.strictSame(uncheckedCallsIn(data), { calls: 2, firstAtMs: 0, lastAtMs });
+    state.elapsedMs += 1_000;
+  }
+});
+
+t.test('a subagent of Claude Code leaves the warning to the main conversation', async (t) => {
+  const { eventOf, output } = await duringOutage(t);
+  t.equal(await output('claude-code', { ...eventOf(), agent_id: 'a1' }), '');
+  t.equal(await output(), SYSTEM_MESSAGE);
 });

@@ -326,8 +326,12 @@ class Hook {
 
   /** Allows the call because of an outage. After a timeout, the probe checks whether that lasts. */
   allowUnchecked(): HookResult {
-    const { caller, state, host } = this;
-    if (this.requests.hasTimedOut) startProbe(this.body.agent, caller, state, host);
+    const { body, caller, state, host } = this;
+    if (this.requests.hasTimedOut) startProbe(body.agent, caller, state, host);
+    // A call that only a gateway decides has nothing for the server to check. If it has SQL, the
+    // hook sends its arguments, and the server does check those.
+    const isEmpty = body.actions.length === 0 && Object.keys(body.arguments).length === 0;
+    if (isEmpty) return { decision: 'allow' };
     if (isDevice(caller) && !state.isObserving) {
       new UncheckedCallLog(state, caller.identity).add(host.clock.wallMs());
     }

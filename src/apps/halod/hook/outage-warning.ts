@@ -35,14 +35,14 @@ export class OutageWarning {
 
   /** Notes an unchecked call. Returns the warning if it is pending, and the user would see it. */
   claimForCall(isVisible: boolean, nowMs: number): string | undefined {
-    const beganAtMs = attempt(() => statSync(this.outageFile).mtimeMs) ?? nowMs;
-    if (Math.abs(nowMs - beganAtMs) >= OUTAGE_MS_MAX) this.endOutage();
+    if (this.hasExpired(nowMs)) this.endOutage();
     try {
       writeFileSync(this.outageFile, '', { flag: 'wx', mode: 0o600 });
       writeFileSync(this.pendingFile, '', { mode: 0o600 });
     } catch (error) {
-      // After any other failure, as on a full disk, a repeated warning is better than none.
-      if (!hasCode(error, 'EEXIST')) return isVisible ? WITH_CALL : undefined;
+      const isRecorded = hasCode(error, 'EEXIST') && !this.hasExpired(nowMs);
+      // If the disk is full or read-only, a repeated warning is better than none.
+      if (!isRecorded) return isVisible ? WITH_CALL : undefined;
     }
     return isVisible ? this.claim(WITH_CALL) : undefined;
   }
@@ -54,6 +54,11 @@ export class OutageWarning {
 
   endOutage(): void {
     if (existsSync(this.outageFile)) attempt(() => unlinkSync(this.outageFile));
+  }
+
+  private hasExpired(nowMs: number): boolean {
+    const beganAtMs = attempt(() => statSync(this.outageFile).mtimeMs) ?? nowMs;
+    return Math.abs(nowMs - beganAtMs) >= OUTAGE_MS_MAX;
   }
 
   /** Only one of several concurrent callers can remove the file, and so gets the text. */

@@ -15,6 +15,8 @@ import { logSize, readInto } from './call-log.js';
 
 const TIME_DIGITS = 15;
 const LINE_BYTES = TIME_DIGITS + 1;
+/** An intact line. Its leading zero keeps the time within the range that the server accepts. */
+const LINE = /^0\d+\n$/;
 
 export class UncheckedCallLog {
   private readonly file: string;
@@ -32,15 +34,19 @@ export class UncheckedCallLog {
 
   /** Undefined if no call has run unchecked. */
   total(): UncheckedCalls | undefined {
-    const calls = Math.floor(logSize(this.file) / LINE_BYTES);
-    if (calls === 0) return undefined;
-    return { calls, firstAtMs: this.timeOf(0), lastAtMs: this.timeOf(calls - 1) };
+    const size = logSize(this.file);
+    if (size === 0) return undefined;
+    // A full disk can cut a line short. It still counts, and the last line is found from the end.
+    const calls = Math.ceil(size / LINE_BYTES);
+    const lastAtMs = this.timeAt(Math.max(size - LINE_BYTES, 0));
+    return { calls, firstAtMs: this.timeAt(0), lastAtMs };
   }
 
-  /** Returns 0 for a line that a power loss has damaged, so that its call still counts. */
-  private timeOf(index: number): number {
-    const digits = Buffer.alloc(TIME_DIGITS);
-    readInto(digits, this.file, index * LINE_BYTES);
-    return Number(digits.toString()) || 0;
+  /** Returns 0 for a damaged line, because the server ignores a report with an invalid time. */
+  private timeAt(position: number): number {
+    const bytes = Buffer.alloc(LINE_BYTES);
+    readInto(bytes, this.file, position);
+    const line = bytes.toString();
+    return LINE.test(line) ? Number(line) : 0;
   }
 }

@@ -123,8 +123,10 @@ async function noticeText(
   // Each notice is shown only once, so it is kept for a session in which the user sees it.
   if (!HOOK_PARTS[client].showsNotices(event, console.environment)) return undefined;
   if (isFromGuest(client, event, console.environment)) return undefined;
+  const warning = new OutageWarning(state);
   if (await isStoppedHere(identity.url)) {
-    return printable(`Halos is not running at ${identity.url}: ${START_ADVICE}.`);
+    const stopped = printable(`Halos is not running at ${identity.url}: ${START_ADVICE}.`);
+    return [stopped, ...linesOf([warning.claimForPrompt()])].join('\n');
   }
   // After a slow call, no prompt waits until one has been quick again.
   const untilMs = clock.monotonicMs() + (fetched?.isSlow ? 0 : WAIT_MS);
@@ -134,10 +136,12 @@ async function noticeText(
   }
   const isUsable = Math.abs(startedAtMs - (fetched?.startedAtMs ?? 0)) <= USABLE_MS;
   const notices = fetched && isUsable ? claimNotices(files, fetched.notices, startedAtMs) : [];
-  const warning = new OutageWarning(state).claimForPrompt();
-  const texts = [...(warning === undefined ? [] : [warning]), ...notices.map(({ text }) => text)];
-  const lines = texts.map((text) => `Halos: ${text}`);
+  const lines = linesOf([warning.claimForPrompt(), ...notices.map(({ text }) => text)]);
   return lines.length > 0 ? lines.join('\n') : undefined;
+}
+
+function linesOf(texts: readonly (string | undefined)[]): string[] {
+  return texts.filter((text) => text !== undefined).map((text) => `Halos: ${text}`);
 }
 
 /** Records the prompt for the coverage survey and for the session's activity. */
