@@ -88,7 +88,7 @@ t.test('the documented commands create a token, kill an agent and see it denied'
   const blocks = [...PAGE.matchAll(/```sh\n([\s\S]*?)```/g)].map(([, text = '']) => text);
   const [starting = '', killing = '', , rotating = ''] = blocks;
   t.match(starting, /^HALO_URL=http:\/\/127\.0\.0\.1:8080 .* PORT=9090 node gateway\.mjs$/m);
-  const script = starting.replace('http://127.0.0.1:8080', server.url).replace('9090', '0');
+  const script = starting.replace('9090', '0').replace('http://127.0.0.1:8080', server.url);
   const gateway = spawn('sh', ['-ec', script.replace(/ node (?=gateway)/, ' exec node ')], {
     cwd: folder,
     env,

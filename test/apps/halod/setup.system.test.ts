@@ -201,7 +201,7 @@ t.test('edited or unrecorded settings are repaired and undone, not duplicated', 
     const original = laptop.read(path);
     const setup = (more = '') => laptop.halod(`setup ${client}${more}`);
     const edit = () =>
-      laptop.edit(path, (old) => old.replace('600', '60').replace('wire_api', 'mine = 1\n$&'));
+      laptop.edit(path, (old) => old.replace(/\b600\b/, '60').replace('wire_api', 'mine = 1\n$&'));
     await setup();
     edit();
     await setup();
