@@ -1,4 +1,5 @@
 /** Open uploads of unverified callers cost a real server and a real gateway little memory. */
+import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import t, { type Test } from 'tap';
 import { ENDPOINTS } from '#apps/gateway/models/endpoints.js';
@@ -20,8 +21,9 @@ const VALID_BYTES = 15_000_000;
 const GROWTH_BYTES_MAX = 100_000_000;
 
 /**
- * Sends all but the last byte of each upload, to the paths in turn. Resolves with the growth of
- * the program's memory at its highest, once each upload is sent or cut off.
+ * Sends all but the last byte of each upload, to the paths in turn. A whole upload precedes it on
+ * the same connection, which makes the kernel's buffers grow. Resolves with the growth of the
+ * program's memory at its highest, once each upload is sent or cut off.
  */
 async function growthUnderUploads(
   t: Test,
@@ -39,15 +41,17 @@ async function growthUnderUploads(
     for (const socket of sockets) socket.destroy();
   });
   const sampling = setInterval(sample, 50);
-  const lines = [`Authorization: ${authorization}`, `Content-Length: ${BODY.length + 1}`];
-  await Promise.all(
-    Array.from({ length: UPLOADS }, (_, at) => {
-      const socket = connect(Number(new URL(url).port), '127.0.0.1').on('error', () => undefined);
-      sockets.push(socket);
-      socket.write(headOf(`POST ${paths[at % paths.length]}`, ...lines));
-      return new Promise((resolve) => socket.on('close', resolve).write(BODY, resolve));
-    }),
-  );
+  const upload = (socket: Socket, at: number, length: number): Promise<unknown> => {
+    const lines = [`Authorization: ${authorization}`, `Content-Length: ${length}`];
+    socket.write(headOf(`POST ${paths[at % paths.length]}`, ...lines));
+    return new Promise((resolve) => socket.write(BODY, resolve));
+  };
+  for (let at = 0; at < UPLOADS; at += 1) {
+    const socket = connect(Number(new URL(url).port), '127.0.0.1').on('error', () => undefined);
+    sockets.push(socket);
+    await Promise.all([once(socket, 'data'), upload(socket, at, BODY.length)]);
+  }
+  await Promise.all(sockets.map((socket, at) => upload(socket, at, BODY.length + 1)));
   clearInterval(sampling);
   sample();
   t.comment(`The memory grew by ${Math.round((highest - before) / 1e6)} MB.`);

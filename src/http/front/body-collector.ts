@@ -2,12 +2,23 @@
  * Collects a request's body in memory. A large body waits in the kernel until its caller is
  * verified, so that a caller without a credential cannot fill the server's memory.
  */
+import { freeBuffer } from '#runtime/free-buffer.js';
 
-/**
- * The most that is collected, besides the rest of one socket read, before the caller is verified.
- * Nearly all bodies are smaller, and need no separate check.
- */
+/** Beyond this size, the caller is verified first. Nearly all bodies are smaller. */
 export const UNVERIFIED_BYTES_MAX = 64 * 1024;
+/**
+ * What a body may hold while its caller is verified, because a pause takes effect only after the
+ * current read. It covers the first read of a new connection.
+ */
+export const OWN_WAITING_BYTES_MAX = 160 * 1024;
+/**
+ * What all bodies of a thread may hold beyond that. Newer versions of the native library empty the
+ * kernel's buffer before they pause, which on a reused connection has several megabytes. These
+ * bytes count only during a lookup, so an upload that stays open holds none of them.
+ */
+export const SHARED_WAITING_BYTES_MAX = 24 * 1024 * 1024;
+
+let sharedWaitingBytes = 0;
 
 const NO_BYTES = Buffer.alloc(0);
 
@@ -21,6 +32,8 @@ export interface BodyReader {
   verifyCaller(): Promise<boolean>;
   /** Takes the body, or undefined if it is too large. The bytes are valid only during the call. */
   done(body: Buffer | undefined): void;
+  /** Is called instead of `done` if a verified caller's body exceeded the shared bound. */
+  dropped(): void;
 }
 
 /** The connection on which a body arrives. */
@@ -38,6 +51,9 @@ export class BodyCollector {
   private bytes: Buffer = NO_BYTES;
   private length = 0;
   private isComplete = false;
+  private isDropped = false;
+  /** This body's part of `sharedWaitingBytes`. */
+  private sharedBytes = 0;
 
   constructor(
     private readonly reader: BodyReader,
@@ -47,22 +63,31 @@ export class BodyCollector {
   /** Takes the next part of the body. `chunk` need only be valid during the call. */
   receive(chunk: Buffer, isLast: boolean): void {
     if (this.state === 'ended') return;
+    if (this.length === 0 && isLast && chunk.length <= this.uncopiedBytesMax) {
+      this.state = 'ended';
+      this.reader.done(chunk);
+      return;
+    }
     const start = this.length;
     this.length += chunk.length;
     this.isComplete = isLast;
-    if (!this.isTooLarge) {
-      if (this.state === 'small' && this.length > UNVERIFIED_BYTES_MAX) this.verifyCaller();
-      // A small body that arrives in one piece needs no copy.
-      if (start === 0 && isLast && this.state === 'small') this.bytes = chunk;
-      else this.append(chunk, start);
-    }
+    const isLarge = this.length > UNVERIFIED_BYTES_MAX && !this.isTooLarge;
+    if (isLarge && this.state === 'small') this.verifyCaller();
+    if (this.state === 'verifying') this.reserveSharedBytes();
+    if (this.isTooLarge || this.isDropped) this.free();
+    else this.append(chunk, start);
     if (this.state !== 'verifying') this.deliverIfDone();
   }
 
   /** Frees what was collected, and ignores the rest. */
   end(): void {
     this.state = 'ended';
-    this.bytes = NO_BYTES;
+    this.free();
+  }
+
+  /** A body up to this size that arrives in one piece needs no copy. */
+  private get uncopiedBytesMax(): number {
+    return Math.min(UNVERIFIED_BYTES_MAX, this.reader.bytesMax);
   }
 
   private get isTooLarge(): boolean {
@@ -74,9 +99,28 @@ export class BodyCollector {
       const doubled = Math.min(2 * this.bytes.length, this.reader.bytesMax);
       const grown = Buffer.allocUnsafe(Math.max(this.length, doubled));
       this.bytes.copy(grown, 0, 0, start);
+      freeBuffer(this.bytes);
       this.bytes = grown;
     }
     chunk.copy(this.bytes, start);
+  }
+
+  private reserveSharedBytes(): void {
+    this.releaseSharedBytes();
+    this.sharedBytes = Math.max(0, this.length - OWN_WAITING_BYTES_MAX);
+    sharedWaitingBytes += this.sharedBytes;
+    this.isDropped ||= sharedWaitingBytes > SHARED_WAITING_BYTES_MAX;
+  }
+
+  private releaseSharedBytes(): void {
+    sharedWaitingBytes -= this.sharedBytes;
+    this.sharedBytes = 0;
+  }
+
+  private free(): void {
+    freeBuffer(this.bytes);
+    this.bytes = NO_BYTES;
+    this.releaseSharedBytes();
   }
 
   private verifyCaller(): void {
@@ -93,15 +137,19 @@ export class BodyCollector {
     this.source.resumeInput();
     if (isVerified) {
       this.state = 'verified';
+      this.releaseSharedBytes();
       this.deliverIfDone();
     } else this.end();
   }
 
   private deliverIfDone(): void {
-    const { bytes, length, isComplete, isTooLarge } = this;
-    if (!isComplete && !isTooLarge) return;
+    const { bytes, length, isComplete, isTooLarge, isDropped } = this;
+    if (!isComplete && !isTooLarge && !isDropped) return;
+    // The reader gets the buffer, so it must not be freed.
+    this.bytes = NO_BYTES;
     this.end();
     if (isTooLarge) this.reader.done(undefined);
+    else if (isDropped) this.reader.dropped();
     else this.reader.done(length === bytes.length ? bytes : bytes.subarray(0, length));
   }
 }

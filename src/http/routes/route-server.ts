@@ -162,6 +162,7 @@ export class RouteServer {
     exchange.request.readBody({
       bytesMax,
       verifyCaller: () => this.verifyCaller(accepted),
+      dropped: () => exchange.rejectOverloaded(),
       done: (bytes) => {
         if (bytes === undefined) this.reject(exchange, bodyTooLarge(bytesMax));
         else void this.handle(accepted, bytes);

@@ -171,9 +171,11 @@ t.test('a large body stays unread until its caller is verified', async (t) => {
     probe.receivedBytes = 0;
     client.write(headOf('POST /upload', `Content-Length: ${HUGE}`)).write(body);
     await until(() => probe.uploads.length > 0);
+    await isReusable(other);
+    const readBytes = probe.receivedBytes;
     // Each of these requests takes an iteration, in which a flowing body would be read further.
     for (let round = 0; round < 50; round += 1) await isReusable(other);
-    t.ok(probe.receivedBytes <= KIB * KIB, `${probe.receivedBytes} bytes were read`);
+    t.strictSame([probe.receivedBytes, readBytes < HUGE], [readBytes, true]);
     probe.uploads.pop()!(isVerified);
     const expected = isVerified ? echoOf('POST', '/upload', [], body) : 'unverified';
     t.equal(String((await client.next())?.body), expected);

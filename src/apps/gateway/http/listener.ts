@@ -10,6 +10,7 @@ import { ConnectionWatch } from '#http/front/connection-watch.js';
 import { mergeTinyChunks } from '#http/front/merge-chunks.js';
 import type { Dialect } from '#pricing/usage.js';
 import { describe } from '#runtime/failure.js';
+import { freeBuffer } from '#runtime/free-buffer.js';
 import type { Log } from '#runtime/log/log.js';
 import type { Random } from '#runtime/random.js';
 import { type Clock, delay } from '#runtime/time/clock.js';
@@ -104,6 +105,8 @@ export class Listener {
     } catch (error) {
       const rejection = this.rejectionFor(error);
       this.options.onRejected(rejection.code);
+      // Node would discard the rest of the body too, but leave each chunk as garbage.
+      request.on('data', freeBuffer);
       sendError(response, dialectOf(request, path), forCaller(rejection, response));
     }
     if (response.writableFinished || response.destroyed || response.socket === null) {

@@ -4,7 +4,9 @@
  *
  * A `Pass` represents one running call, and its `owner` is the user or workload that made it.
  */
+
 import type { IncomingMessage, ServerResponse } from 'node:http';
+import { freeBuffer } from '#runtime/free-buffer.js';
 import type { Pass } from '../admission/pass.js';
 import { Rejection } from '../errors.js';
 import type { Limits } from '../limits.js';
@@ -83,7 +85,7 @@ export class Buffers {
         // the body, and the request would keep them until the call ends.
         request.off('data', onData).off('close', onClose);
         resolve(joined(chunks));
-        if (chunks.length > 1) chunks.forEach(freeCopiedChunk);
+        if (chunks.length > 1) chunks.forEach(freeBuffer);
         chunks.length = 0;
       });
     });
@@ -92,15 +94,6 @@ export class Buffers {
 
 export function joined(chunks: readonly Buffer[]): Buffer {
   return chunks.length === 1 ? (chunks[0] as Buffer) : Buffer.concat(chunks);
-}
-
-/**
- * Frees the memory of a chunk that was copied into the body, because V8 starts a full garbage
- * collection whenever buffers pile up. Node 20 lacks `transfer`, and leaves this to the collector.
- */
-function freeCopiedChunk(chunk: Buffer): void {
-  const memory: { byteLength: number; transfer?(length: number): unknown } = chunk.buffer;
-  if (memory.byteLength === chunk.length) memory.transfer?.(0);
 }
 
 function tooLarge(bytesMax: number): Rejection {

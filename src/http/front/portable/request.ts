@@ -1,6 +1,7 @@
 /** Implements `HttpRequest` on `node:http`, for systems on which uWebSockets.js does not load. */
 
 import type { ServerResponse } from 'node:http';
+import { freeBuffer } from '#runtime/free-buffer.js';
 import { reasonPhrase } from '../../problems/problem-details.js';
 import {
   type CompleteResponse,
@@ -96,7 +97,10 @@ export class PortableRequest extends BaseRequest {
 
   private receiveBody(): void {
     const { req: message } = this.response;
-    message.on('data', (chunk: Buffer) => this.received(chunk, false));
+    message.on('data', (chunk: Buffer) => {
+      this.received(chunk, false);
+      freeBuffer(chunk);
+    });
     message.on('end', () => this.received(NO_BYTES, true));
   }
 
