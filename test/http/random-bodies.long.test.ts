@@ -3,8 +3,10 @@
 import fc from 'fast-check';
 import t from 'tap';
 import { ROUTES } from '#apps/server/routes.js';
+import { problemDetails } from '#http/problems/problem-details.js';
 import type { Route } from '#http/routes/route.js';
 import { problemsOf } from '#http/routes/route-problems.js';
+import type { Problem } from '#runtime/problem.js';
 import { call } from '../fixtures/http/http-client.js';
 import {
   ADMIN_TOKEN,
@@ -77,7 +79,10 @@ for (const route of ROUTES.filter(({ body }) => body !== undefined)) {
     const front = await startFront();
     t.teardown(() => front.close());
     const path = pathOf(route);
-    const documented = new Map(problemsOf(route).map(({ code, status }) => [code, status]));
+    // A dialect can change a status, as OAuth does, which has no 422.
+    const statusOf = (problem: Problem): number =>
+      (route.dialect?.problem(problemDetails(problem, '')) ?? problem).status;
+    const documented = new Map(problemsOf(route).map((one) => [one.code, statusOf(one)]));
     const seen = new Map<string, number>();
     const bodies = fc.oneof(anyBodies, nearlyGood(route));
     const property = fc.asyncProperty(bodies, async (body) => {
@@ -85,13 +90,13 @@ for (const route of ROUTES.filter(({ body }) => body !== undefined)) {
         headers: { ...credentialFor(route), 'content-type': 'application/json' },
         body,
       });
-      const code = (response.json?.code ?? otlpCode(route, response.json)) as string | undefined;
+      // A denied admission is a success of its request, although it has a code.
+      const error = response.status < 300 ? undefined : response.json;
+      const code = (error?.code ?? otlpCode(route, error)) as string | undefined;
       seen.set(code ?? 'success', (seen.get(code ?? 'success') ?? 0) + 1);
       if (code === undefined) return response.status === 200 || response.status === 201;
-      // OAuth has no status 422.
-      const isOauthValidation = route.body?.isForm === true && code === 'validation_failed';
       return (
-        response.status === (isOauthValidation ? 400 : documented.get(code)) &&
+        response.status === documented.get(code) &&
         response.status < 500 &&
         secretsIn(response.text).length === 0
       );
