@@ -17,12 +17,11 @@ jobs:
         include:
           - steps: run readme build lint
           - steps: run slow simulation
-          - steps: run core
-          - steps: run portable-26 load
+          - { steps: run system, shard: 1/3 }
+          - { steps: run system, shard: 2/3 }
+          - { steps: run system, shard: 3/3 }
+          - steps: run http-24 http-26
           - steps: long native-24
-          - { steps: long extended, shard: 1/3 }
-          - { steps: long extended, shard: 2/3 }
-          - { steps: long extended, shard: 3/3 }
     runs-on: ubuntu-latest
     # The scripts expect root on Debian 12.
     container: node:20-bookworm

@@ -1,5 +1,5 @@
 /** The round counts and test names in `docs/internals/testing.md` match the tests. */
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import t from 'tap';
 import { MORE_ROUNDS } from '../runner/more-rounds.js';
 import { listTestFiles } from '../runner/selection.js';
@@ -24,9 +24,4 @@ t.test('the page lists each randomized test with its number of rounds', async (t
     });
   t.equal(Object.keys(MORE_ROUNDS).length, tests.length, 'the long suite names no other file');
   t.strictSame(page.sort(), tests.sort());
-});
-
-t.test('the short simulation and fault injection runs exist as system tests', async (t) => {
-  for (const name of ['simulation/short-run', 'faults/short-run'])
-    t.ok(existsSync(`test/${name}.system.test.ts`), name);
 });

@@ -1,7 +1,6 @@
 /** The files that the runner's arguments select. */
 import { readFileSync } from 'node:fs';
 import t from 'tap';
-import { guaranteeFiles } from './core-files.js';
 import { planJobs } from './jobs.js';
 import { listTestFiles, readSelection } from './selection.js';
 import { ALWAYS_QUICK, SLOW } from './slow-files.js';
@@ -24,46 +23,27 @@ t.test('npm test runs every basic file that is not listed as slow', async (t) =>
   );
 });
 
-t.test('CI runs each slow file on its first Node, or else on both Node 24 and 26', async (t) => {
-  const script = readFileSync('.ci/run', 'utf8');
-  const [inSlowStep = [], onNode26 = []] = [/run\.js (--slow.*)/, /run\.js (--basic.*)/].map(
-    (command) => selected(...(command.exec(script)?.[1] ?? 'no-such-step').split(' ')),
+t.test('CI runs every file that is not long or machine, and so every guarantee', async (t) => {
+  const steps = readFileSync('.ci/run', 'utf8').matchAll(/(?:run\.js|native 24) (--\w+)'?$/gm);
+  const inCi = new Set([...selected(), ...[...steps].flatMap(([, suite]) => selected(suite!))]);
+  const page = readFileSync('docs/internals/runtime.md', 'utf8');
+  const table = page.split('\n\n').find((block) => block.startsWith('| Guarantee |')) ?? '';
+  const guarantees = [...table.matchAll(/`test\/([^`]+\.test)\.ts`/g)].map(
+    ([, path]) => `${path}.js`,
   );
-  const onNode24 = selected('--core');
-  const others = SLOW.filter((name) => !inSlowStep.includes(name));
-  t.ok(others.length > 0, 'the slow step does not repeat the HTTP and gateway files');
-  t.strictSame(
-    others.filter((name) => !onNode24.includes(name) || !onNode26.includes(name)),
-    [],
-  );
-});
-
-t.test('every basic and system file is either core or extended', async (t) => {
-  const both = [...selected('--core'), ...selected('--extended')];
-  t.strictSame(both.sort(), selected('--basic', '--system'));
-});
-
-t.test('the core files include every guarantee, the tutorial and the HTTP files', async (t) => {
-  const core = selected('--core');
-  const guarantees = guaranteeFiles(readFileSync('docs/internals/runtime.md', 'utf8'));
   t.ok(guarantees.includes('storage/file-crash.system.test.js'));
-  const wanted = [
-    ...guarantees,
-    'docs/tutorial.system.test.js',
-    ...selected('--basic', 'http/', 'gateway'),
-    ...selected('--basic', '--system', 'compatibility'),
-  ];
+  const others = listTestFiles().filter((name) => !/\.(long|machine)\.test\.js$/.test(name));
   t.strictSame(
-    wanted.filter((name) => !core.includes(name)),
+    [...guarantees, ...others].filter((name) => !inCi.has(name)),
     [],
   );
 });
 
 t.test('a path in src or test selects the files of that folder', async (t) => {
-  const files = selected('--extended').filter((name) => name.includes('actors/budgets/'));
+  const files = selected('--basic').filter((name) => name.includes('actors/budgets/'));
   t.ok(files.length > 0);
   for (const path of ['actors/budgets/', 'src/actors/budgets/', './test/actors/budgets/']) {
-    t.strictSame(selected('--extended', path), files, path);
+    t.strictSame(selected('--basic', path), files, path);
   }
   t.strictSame(selected('test/runner/jobs.test.ts'), ['runner/jobs.test.js']);
 });

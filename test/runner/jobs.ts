@@ -2,7 +2,6 @@
 import { readFileSync } from 'node:fs';
 import { IS_PORTABLE } from '../fixtures/http/tested-front.js';
 import { OLDER_RELEASES } from '../fixtures/older-releases.js';
-import { isCore } from './core-files.js';
 import { MORE_ROUNDS } from './more-rounds.js';
 import { isBasic, listTestFiles, type Selection, SOURCES, suiteOf } from './selection.js';
 import { ALWAYS_QUICK, SLOW } from './slow-files.js';
@@ -52,10 +51,8 @@ export function planJobs(selection: Selection): Job[] {
     .filter((_, at) => at % parts === part - 1);
 }
 
-function isSelected(name: string, { suites, tier, words, excludedWords }: Selection): boolean {
-  if (excludedWords.some((word) => name.includes(word))) return false;
+function isSelected(name: string, { suites, words }: Selection): boolean {
   if (words.length > 0 && !words.some((word) => name.includes(word))) return false;
-  if (tier !== undefined && isCore(name) !== (tier === 'core')) return false;
   if (suites.length === 0 || suites.includes(suiteOf(name))) return true;
   return suites.includes('long') && Object.keys(longVariablesOf(name)).length > 0;
 }

@@ -7,7 +7,7 @@ export const MORE_ROUNDS: Readonly<Record<string, Readonly<Record<string, string
   'faults/bad-replica.system': { ROUNDS: '2' },
   'faults/model-gateway.system': { ROUNDS: '6' },
   'faults/spend-report.system': { ROUNDS: '12' },
-  'faults/short-run.system': { ROUNDS: '30' },
+  'faults/short-run.long': { ROUNDS: '30' },
   'http/front/every-listener.system': { ROUNDS: '5' },
   'http/front/random-sequences': { ROUNDS: '20' },
   'policy/classes.system': { ROUNDS: '100' },

@@ -8,19 +8,15 @@ export const SOURCES = fileURLToPath(new URL('../../../test/', import.meta.url))
 const SUITES = ['quick', 'slow', 'system', 'long', 'machine'] as const;
 /** The suites that need only Node. Their files are named `*.test.ts`, without a suite. */
 const BASIC_SUITES: readonly Suite[] = ['quick', 'slow'];
-const TIERS = ['core', 'extended'] as const;
 const USAGE = `Usage: npm test -- [OPTION…] [WORD…]
 
   WORD…          Only files whose paths contain a word, such as a folder of src or test
-  --except=WORD  No file whose path contains this word; can be repeated
   --basic        The files that need only Node, which are either quick or slow
   --quick        The basic files that are not slow; the default without words
   --slow         The basic files that test/runner/slow-files.ts lists
   --system       The files named *.system.test.ts
   --long         The files named *.long.test.ts, and the randomized tests with more rounds
   --machine      The files named *.machine.test.ts, which boot an emulated machine
-  --core         Of the basic and system files, those that .ci/run runs on Node 24
-  --extended     The other basic and system files
   --shard=2/3    The second of three parts
   --resume=DIR   Record passes in DIR, and skip what has passed on this tree and Node
   --tap          Print TAP, with every assertion`;
@@ -31,10 +27,7 @@ export type Suite = (typeof SUITES)[number];
 export interface Selection {
   /** Empty if only the words select. */
   readonly suites: readonly Suite[];
-  /** Undefined selects both. */
-  readonly tier: (typeof TIERS)[number] | undefined;
   readonly words: readonly string[];
-  readonly excludedWords: readonly string[];
   /** Parts count from 1. */
   readonly shard: { readonly part: number; readonly parts: number };
   /** Undefined if the run neither records nor resumes. */
@@ -48,15 +41,12 @@ function parse(args: string[]) {
     args,
     allowPositionals: true,
     options: {
-      except: { type: 'string', multiple: true, default: [] },
       basic: flag,
       quick: flag,
       slow: flag,
       system: flag,
       long: flag,
       machine: flag,
-      core: flag,
-      extended: flag,
       shard: { type: 'string', default: '1/1' },
       resume: { type: 'string' },
       tap: flag,
@@ -80,8 +70,7 @@ export function readSelection(args: string[]): Selection {
   const { values, positionals } = parsed;
   if (values.resume === '') exitWithUsage('--resume needs a folder.');
   const [, part = 0, parts = 0] = (/^(\d+)\/(\d+)$/.exec(values.shard) ?? []).map(Number);
-  const [tier, secondTier] = TIERS.filter((one) => values[one]);
-  if (values.help || part < 1 || part > parts || secondTier !== undefined) {
+  if (values.help || part < 1 || part > parts) {
     console.error(USAGE);
     process.exit(values.help ? 0 : 2);
   }
@@ -89,13 +78,10 @@ export function readSelection(args: string[]): Selection {
   const suites = SUITES.filter(
     (suite) => values[suite] || (values.basic && BASIC_SUITES.includes(suite)),
   );
-  if (suites.length === 0 && tier !== undefined) suites.push(...BASIC_SUITES, 'system');
   if (suites.length === 0 && words.length === 0) suites.push('quick');
   return {
     suites,
-    tier,
     words,
-    excludedWords: values.except.map(wordOf),
     shard: { part, parts },
     resumeFolder: values.resume,
     isTap: values.tap === true,

@@ -6,8 +6,7 @@ export const SLOWEST = [
   'actors/releases/company-large.long',
   'compatibility/last-release.system',
   'http/front/every-listener.system',
-  'apps/halo/displayed-names.system',
-  'deploy/journey/journey.system',
+  'apps/halod/setup.system',
   'simulation/short-run.system',
   'actors/audit-export/server.system',
   'storage/file-crash.system',
@@ -46,7 +45,6 @@ export const ALONE = [
   'deploy/proxy-nginx-limiter',
   'deploy/proxy-nginx-servers',
   'faults/bad-replica',
-  'faults/short-run',
   'faults/slow-database',
   'policy/watch',
   'apps/server/burst',
@@ -75,6 +73,7 @@ export const ALONE = [
       'apps/gateway/denials',
       'faults/distant-database',
       'faults/one-address',
+      'faults/short-run',
     ].map((name) => `${name}.long.test.js`),
   );
 
