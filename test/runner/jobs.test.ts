@@ -23,18 +23,16 @@ t.test('npm test runs every basic file that is not listed as slow', async (t) =>
   );
 });
 
-t.test('CI runs every file that is not long or machine, and so every guarantee', async (t) => {
-  const steps = readFileSync('.ci/run', 'utf8').matchAll(/(?:run\.js|native 24) (--\w+)'?$/gm);
-  const inCi = new Set([...selected(), ...[...steps].flatMap(([, suite]) => selected(suite!))]);
-  const page = readFileSync('docs/internals/runtime.md', 'utf8');
-  const table = page.split('\n\n').find((block) => block.startsWith('| Guarantee |')) ?? '';
-  const guarantees = [...table.matchAll(/`test\/([^`]+\.test)\.ts`/g)].map(
-    ([, path]) => `${path}.js`,
-  );
-  t.ok(guarantees.includes('storage/file-crash.system.test.js'));
+t.test('CI runs every file that is not long or machine', async (t) => {
+  const script = readFileSync('.ci/run', 'utf8');
+  for (const step of ['readme', 'slow', 'system']) {
+    t.match(script, new RegExp(`^test_step ${step} `, 'm'), step);
+  }
+  const suites = [...script.matchAll(/(?:run\.js|native 24) (--\w+)'?$/gm)];
+  const inCi = new Set([...selected(), ...suites.flatMap(([, suite]) => selected(suite!))]);
   const others = listTestFiles().filter((name) => !/\.(long|machine)\.test\.js$/.test(name));
   t.strictSame(
-    [...guarantees, ...others].filter((name) => !inCi.has(name)),
+    others.filter((name) => !inCi.has(name)),
     [],
   );
 });

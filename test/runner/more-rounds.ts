@@ -6,7 +6,7 @@ export const MORE_ROUNDS: Readonly<Record<string, Readonly<Record<string, string
   'coding-agents/shell/padding': { ROUNDS: '1000' },
   'faults/bad-replica.long': { ROUNDS: '2' },
   'faults/model-gateway.system': { ROUNDS: '6' },
-  'faults/spend-report.long': { ROUNDS: '12' },
+  'faults/spend-report.system': { ROUNDS: '12' },
   'faults/short-run.long': { ROUNDS: '30' },
   'http/front/every-listener.system': { ROUNDS: '5' },
   'http/front/random-sequences': { ROUNDS: '20' },

@@ -4,6 +4,8 @@
 export const SLOWEST = [
   'actors/releases/company-small.long',
   'actors/releases/company-large.long',
+  'apps/halo/displayed-names.long',
+  'deploy/journey/journey.long',
   'compatibility/last-release.system',
   'http/front/every-listener.system',
   'apps/halod/setup.system',
