@@ -24,7 +24,7 @@ import { exceptableRule, usesException } from './exceptions.js';
 import type { ConfirmationsDraft } from './hooks/confirmations.js';
 import { recordedHook } from './hooks/evaluation.js';
 import { type JobWait, waitTimes } from './hooks/job-wait.js';
-import { type HookRecord, hidesPart, hookRecord } from './hooks/record.js';
+import { type HookRecord, hidesPart, hookRecord, withKeyedDigests } from './hooks/record.js';
 import { auditLogFile } from './hooks/settings.js';
 import type { MandatesDraft } from './mandates/draft.js';
 import { agentOf, ownersOfChain, usersOfAgent } from './owners.js';
@@ -82,15 +82,16 @@ export class Recording {
     // path or URL.
     const recordsArguments =
       opensApproval || use !== undefined || (!!input.hook && request.action !== 'tool:call');
-    const data = recordedData(input, recordsArguments, this.process.recorder);
-    const omitsArguments = data.arguments !== (input.arguments ?? null);
+    const recorded = withKeyedDigests(input, this.process.recorder);
+    const data = recordedData(recorded, recordsArguments, this.process.recorder);
+    const omitsArguments = data.arguments !== (recorded.arguments ?? null);
     if (opensApproval && omitsArguments && this.unit.fill > LARGE_FILL_MAX) {
       throw problemError(
         httpProblems.overloaded,
         'Too many large requests are waiting for approval.',
       );
     }
-    const hook = this.hookRecord(input, outcome, data);
+    const hook = this.hookRecord(recorded, outcome, data);
     const shown = hook ?? maskedRecord(input, data, this.process.recorder);
     // Step 2: write the audit record.
     const ref = this.unit.evidence.record({
@@ -122,7 +123,7 @@ export class Recording {
     if (opensApproval && policy) {
       const { recorder } = this.process;
       const isHidden = hook
-        ? hidesPart(input, hook, recorder)
+        ? hidesPart(recorded, hook, recorder)
         : isMasked(input, data, shown, recorder);
       this.openApproval(
         this.unit.evidence.events.at(-1) as EvidenceEvent,

@@ -71,6 +71,9 @@ export function summaryOf(content: string): string {
   return `[${Buffer.byteLength(content)} bytes, sha256:${hash('sha256', content)}]`;
 }
 
+/** Matches the digest in each result of `summaryOf`. */
+export const SUMMARY_DIGEST = /(?<=\d bytes, )sha256:[0-9a-f]{64}(?=\])/g;
+
 /** The distinct actions of one call, in order. */
 export class ActionList {
   private readonly byText = new Map<string, LocalAction>();

@@ -5,9 +5,10 @@
  * against that HMAC.
  */
 
-import { canonicalJson } from '#audit/format/canonical-json.js';
-import { COMMAND_BYTES_MAX } from '#coding-agents/hooks/actions.js';
+import { canonicalJson, type JsonObject } from '#audit/format/canonical-json.js';
+import { COMMAND_BYTES_MAX, SUMMARY_DIGEST } from '#coding-agents/hooks/actions.js';
 import { TARGET_FACTS } from '#coding-agents/hooks/facts.js';
+import { fromJson } from '#runtime/json.js';
 import type { Store } from '#storage/store.js';
 import type { EvidenceRecorder } from '#storage/writes/audit-recorder.js';
 import type { NormalizedDecide } from '../contract.js';
@@ -17,6 +18,7 @@ import type { HookActivity, VerifyCommand } from './contract.js';
 import { RecordedHookCall } from './recorded-call.js';
 
 const COMMAND_LABEL = 'hook-command';
+const CONTENT_LABEL = 'hook-content';
 /** The longest text kept: twice the longest command that `halod` sends, to leave room for masks. */
 const TEXT_LENGTH_MAX = 2 * COMMAND_BYTES_MAX;
 /** The context fields that repeat a part of the command. */
@@ -52,6 +54,21 @@ export interface Recording {
   readonly omitsText: boolean;
   /** Whether such a record has the targets of a known kind. */
   readonly keepTargets: boolean;
+}
+
+/**
+ * Returns a hook call as it is recorded, with an HMAC in place of each digest of a file's content.
+ * A reader of the log could otherwise hash guesses of a short file until one matches. Approvals stay
+ * bound to the original call, so that they are the same on every replica and with every key.
+ */
+export function withKeyedDigests(
+  input: NormalizedDecide,
+  recorder: EvidenceRecorder,
+): NormalizedDecide {
+  const text = input.hook && input.argumentsText;
+  const keyed = text?.replace(SUMMARY_DIGEST, (one) => `hmac:${recorder.hmac(CONTENT_LABEL, one)}`);
+  if (keyed === undefined || keyed === text) return input;
+  return { ...input, arguments: fromJson(keyed) as JsonObject, argumentsText: keyed };
 }
 
 /**

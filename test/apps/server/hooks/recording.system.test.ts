@@ -1,4 +1,5 @@
 /** What the audit log and the activity log keep of a hook call. No command is ever run. */
+import { hash } from 'node:crypto';
 import root from 'tap';
 import { calls } from '#actors/calls/contract.js';
 import { decisions } from '#actors/decisions/contract.js';
@@ -155,6 +156,32 @@ onEachBackend('an approval is masked, and bound to the secret', WANTED, async (o
   t.strictSame((await eventsOf(one)).at(-1).data.arguments, {
     command: command.replace('Zebra', '█'),
   });
+});
+
+onEachBackend('no record has a plain hash of a file’s content', WANTED, async (one, two, t) => {
+  const { bash, use } = await hookOn(one);
+  const write = (program: string, content: string) => `${program} > pin <<EOF\n${content}EOF`;
+  const results = [
+    await use('Write', { file_path: 'pin', content: '1234\n' }),
+    await bash(write('cat', '1234\n')),
+    await bash(write('helm', '1234\n')),
+    await bash(write('tofu', '1234\n')),
+    await bash(write('tofu', '4321\n')),
+  ];
+  const { items } = await two.ask(decisions).approvals({ status: 'pending', after: '', limit: 10 });
+  const kept = JSON.stringify([
+    await eventsOf(one),
+    results.map(({ activity }) => activity),
+    items,
+  ]);
+  t.notMatch(kept, hash('sha256', '1234\n'));
+  t.equal(new Set(kept.match(/\[5 bytes, hmac:[\w.]+\]/g)).size, 2, 'one HMAC for each content');
+  t.strictSame(
+    items.map(({ masked }) => masked),
+    [false, false],
+    'each content has its own approval, with nothing to reveal',
+  );
+  t.equal((await bash(write('tofu', '1234\n'))).approval, results[3]?.ref, 'a retry finds it');
 });
 
 onEachBackend('a gateway’s tool call is masked as a hook’s is', WANTED, async (one, two, t) => {
