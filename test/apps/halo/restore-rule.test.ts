@@ -255,6 +255,24 @@ t.test('the final export of an earlier restore does not vouch for the next', asy
   matches(t, await redoing(twice, [final]), { doubts: [/of an earlier restore/] });
 });
 
+t.test('a final export does not vouch for a second restore of the same backup', async (t) => {
+  const acceptingLossOf = (lost: readonly string[]): Event => {
+    const { seq, hash } = JSON.parse(lost.at(-1) ?? '');
+    return ['chain.restore_accepted', { lost_from: BACKUP.length, lost_to: seq, lost_hash: hash }];
+  };
+  const served = continued(BACKUP, [START, START, START, START, ['chain.checkpoint', {}]]);
+  const final = source('named', continued(served, FINAL));
+  const first = continued(BACKUP, [acceptingLossOf(served)]);
+  matches(t, await redoing(first, [final]), CLEAN);
+  // This history is shorter than the export, so only its checkpoint's hash reveals it.
+  const between = continued(first, [kill('a'), ['chain.checkpoint', {}]]);
+  const second = continued(BACKUP, [acceptingLossOf(between)]);
+  matches(t, await redoing(second, [final]), { doubts: [/no source is known/] });
+  const newer = source('named', continued(between, FINAL));
+  const again = continued(BACKUP, [acceptingLossOf(between)]);
+  t.strictSame(await redoing(again, [final, newer]), { repeated: ['kill agent/a'], ...CLEAN });
+});
+
 t.test('a late export of a former primary undoes no decision since the failover', async (t) => {
   const former = continued(BACKUP, [lift('a'), kill('b'), kill('c')]);
   const promoted = continued(BACKUP, [kill('b'), kill('a'), lift('b'), key('created', 'k')]);

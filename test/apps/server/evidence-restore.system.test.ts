@@ -7,10 +7,16 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { runHalo } from '#apps/halo/program.js';
+import { matches } from '../../fixtures/match.js';
 import { takeBackup } from '../../fixtures/postgres/backup.js';
-import { startHaloCluster } from '../../fixtures/programs/halo-cluster.js';
-import { ADMIN_TOKEN, afterOutage, type HaloServer } from '../../fixtures/programs/halo-server.js';
-import { runInProcess } from '../../fixtures/programs/run-in-process.js';
+import { allChained, startHaloCluster } from '../../fixtures/programs/halo-cluster.js';
+import {
+  ADMIN_TOKEN,
+  afterOutage,
+  eventually,
+  type HaloServer,
+} from '../../fixtures/programs/halo-server.js';
+import { runInProcess, urlFileOf } from '../../fixtures/programs/run-in-process.js';
 import { fromStatus } from '../../fixtures/programs/server-status.js';
 import { AnsweredRefs } from './fixtures/answered-refs.js';
 
@@ -81,4 +87,51 @@ t.test('a restore is accepted after all replicas were restarted', async (t) => {
   );
   const after = await decide(servers, 10);
   await after.check();
+});
+
+t.test('a second restore of one backup needs a second final export', async (t) => {
+  const cluster = await startHaloCluster(0);
+  t.teardown(() => cluster.stop());
+  const { directory, keyFile, tokenFile } = cluster.installation;
+  const start = () => cluster.add(['--checkpoint-file', join(directory, 'published')]);
+  let server = await start();
+  const halo = (...words: string[]) =>
+    runInProcess(runHalo, [...words, '--url', server.url, '--token-file', tokenFile]);
+  // The backup has a recent checkpoint, so no other is due after a restore.
+  await halo('audit', 'checkpoint');
+  await server.stop();
+  const backup = await takeBackup(cluster.cluster.server);
+  t.teardown(() => backup.remove());
+
+  /** Restores as the manual says, and returns the final export of the replaced data. */
+  const restore = async (name: string): Promise<string> => {
+    await server.stop();
+    const file = join(directory, name);
+    const storage = ['--database-url-file', urlFileOf(cluster.database.url)];
+    const signing = ['--signing-key-file', keyFile, '--checkpoint-file', `${file}.checkpoints`];
+    const words = ['audit', 'export', '--final', file, ...storage, ...signing];
+    const exports = async () => (await runInProcess(runHalo, words)).exitCode === 0;
+    await eventually(exports, 30_000, 'the final export');
+    await backup.restore();
+    server = await start();
+    matches(
+      t,
+      await halo('audit', 'accept-restore'),
+      { exitCode: 0 },
+      `${name}: a loss is noticed`,
+    );
+    return file;
+  };
+
+  server = await start();
+  // The first history is the longer one, so sequence numbers do not reveal the second.
+  for (let count = 0; count < 30; count += 1) await halo('audit', 'checkpoint');
+  const first = await restore('first.jsonl');
+  matches(t, await halo('audit', 'redo', first), { exitCode: 0 });
+  await halo('kill', 'agent', 'between', '--reason', 'r', '--yes');
+  await allChained(cluster);
+
+  const second = await restore('second.jsonl');
+  matches(t, await halo('audit', 'redo', first), { exitCode: 1, err: /no source is known/ });
+  matches(t, await halo('audit', 'redo', second), { exitCode: 0, out: /kill agent.between/ });
 });

@@ -62,12 +62,7 @@ export async function planRestore(input: PlanInput): Promise<RestorePlan> {
     .catch(() => []);
   const checkpoints = published.filter(({ chain }) => chain === input.head.chainId);
   const nowMs = systemClock.wallMs();
-  const history = await findLostHistory(
-    kept,
-    await sourcesOf(input),
-    nowMs,
-    checkpoints.at(-1)?.seq,
-  );
+  const history = await findLostHistory(kept, await sourcesOf(input), nowMs, checkpoints.at(-1));
   const options = { nowMs, isServing: false, ...(await oldSettings(input)) };
   const redos = planRedo(history, options);
 

@@ -18,11 +18,13 @@ import type { Fields } from '#actors/audit-chain/cli/source.js';
 import { KIND_CHECKPOINT, KIND_RESTORE_ACCEPTED } from '#audit/format/format.js';
 import { isRecord } from '#runtime/json.js';
 import { DAY_MS } from '#runtime/time/units.js';
+import type { PublishedCheckpoint } from '#storage/published-checkpoints.js';
 import { isRepeat } from '#storage/writes/redo.js';
 import { type Branch, Branches, type KeptLog } from './branches.js';
 import { changesOf, enteredEpoch, KIND_RETIRED, textAt } from './changes.js';
 import {
   fingerprintAt,
+  fingerprintOf,
   type ReadSource,
   type Run,
   readSource,
@@ -50,14 +52,14 @@ export interface LostHistory {
 }
 
 /**
- * Reads the sources, and returns the lost history. `publishedSeq` is a sequence number that the
- * lost log is known to have reached, so a branch that ends before it is incomplete.
+ * Reads the sources, and returns the lost history. `published` is a checkpoint that the lost log is
+ * known to have had, so a branch without it is incomplete.
  */
 export async function findLostHistory(
   kept: KeptLog,
   sources: readonly LogSource[],
   nowMs: number,
-  publishedSeq = -1,
+  published?: PublishedCheckpoint,
 ): Promise<LostHistory> {
   const endsInKeptLog = ({ endsBefore = Infinity }: LogSource): boolean =>
     endsBefore <= kept.head.seq;
@@ -74,8 +76,7 @@ export async function findLostHistory(
     await kept.catchUp();
     const search = new HistorySearch(kept, readSources, nowMs);
     const latest = await search.latest();
-    if (unreadOlder.length === 0 || !latest?.gaps.length)
-      return search.finish(latest, publishedSeq);
+    if (unreadOlder.length === 0 || !latest?.gaps.length) return search.finish(latest, published);
     batch = unreadOlder.splice(0, readSources.length);
   }
 }
@@ -102,6 +103,20 @@ function isRestoredAgain({ events, end }: Branch, keptEvents: readonly Fields[])
   const later = keptEvents.filter((fields) => textAt(fields, 'at') > end.servedUntil);
   const epochs = later.map(enteredEpoch).filter((epoch) => epoch !== '' && epoch !== retired);
   return new Set(epochs).size > 1;
+}
+
+/** The newest checkpoint whose loss an operator has accepted with this event. */
+function lostCheckpointOf({ data }: Fields): PublishedCheckpoint {
+  const { lost_to: seq, lost_hash: hash } = isRecord(data) ? data : {};
+  return { seq: Number(seq), hash: String(hash) };
+}
+
+/**
+ * Whether the run ends before the checkpoint, or has another record in its place. The latter happens
+ * if one backup is restored twice, and the run is from before the first restore.
+ */
+function lacks(run: Run, { seq, hash }: PublishedCheckpoint): boolean {
+  return seq >= run.first.seq && fingerprintAt(run, seq) !== fingerprintOf(hash);
 }
 
 /** One evaluation of the sources that have been read so far. */
@@ -161,13 +176,13 @@ class HistorySearch {
   /**
    * Completes the result for the chosen branch: adds the abandoned ones, and collects the doubts.
    */
-  async finish(latest: Branch | undefined, publishedSeq: number): Promise<LostHistory> {
+  async finish(latest: Branch | undefined, published?: PublishedCheckpoint): Promise<LostHistory> {
     const abandoned = await this.abandoned(latest);
     const forks = [latest ?? [], abandoned].flat().map(({ forkSeq }) => forkSeq);
     const keptEvents = await this.branches.keptEventsAfter(Math.min(this.kept.head.seq, ...forks));
     for (const gap of latest?.gaps ?? []) this.doubts.add(gap);
     this.checkSources(latest);
-    if (latest !== undefined) await this.checkEnd(latest, keptEvents, publishedSeq);
+    if (latest !== undefined) await this.checkEnd(latest, keptEvents, published);
     else if (this.doubts.size === 0)
       this.doubtAfter(this.kept.isServing ? '' : this.kept.head.time);
     const fork = await this.kept.at(latest?.forkSeq ?? this.kept.head.seq);
@@ -227,21 +242,25 @@ class HistorySearch {
   /**
    * Adds a doubt unless the branch is known to reach the end of the lost history. The proof is a
    * source with the whole log, the last record of the data being replaced, or a recent final
-   * export. The last two count only if no higher sequence number is known to have existed.
+   * export. The last two count only if the branch has every checkpoint that is known to be lost.
    */
-  private async checkEnd(latest: Branch, keptEvents: readonly Fields[], publishedSeq: number) {
+  private async checkEnd(
+    latest: Branch,
+    keptEvents: readonly Fields[],
+    published?: PublishedCheckpoint,
+  ) {
     const { kept } = this;
     const { source, last } = latest.end;
     if (source.isWhole) return;
     const accepted = keptEvents.filter(
       (fields) => fields['kind'] === KIND_RESTORE_ACCEPTED && timeOf({ fields }) > timeOf(last),
     );
-    const published = accepted.map(({ data }) => (isRecord(data) ? Number(data['lost_to']) : -1));
-    const endsTooEarly = last.seq < Math.max(publishedSeq, ...published);
+    const lost = [published ?? [], accepted.map(lostCheckpointOf)].flat();
+    const lacksCheckpoint = lost.some((checkpoint) => lacks(latest.end, checkpoint));
     const endsReplacedData = this.signedRuns.some(
       (run) => run.source.role === 'current' && run.last.hash === last.hash,
     );
-    const isComplete = !endsTooEarly && (endsReplacedData || isFinal(latest, this.nowMs));
+    const isComplete = !lacksCheckpoint && (endsReplacedData || isFinal(latest, this.nowMs));
     if (kept.isServing) {
       if (!isComplete) await this.doubtUntilRestore(latest);
       else if (isRestoredAgain(latest, keptEvents)) {
