@@ -9,7 +9,12 @@ import type { MetricsSnapshot } from '#http/metrics/text-format.js';
 import type { Readiness } from '#http/routes/probe-routes.js';
 import { CodedError, describe } from '#runtime/failure.js';
 import type { Log } from '#runtime/log/log.js';
-import { listenFailure, proveFreePort } from '#runtime/threads/exclusive-port.js';
+import {
+  claimPort,
+  listenFailure,
+  type PortClaim,
+  proveFreePort,
+} from '#runtime/threads/exclusive-port.js';
 import type { Supervisor } from '#runtime/threads/supervisor.js';
 import type { FrontThreadControl } from '#runtime/threads/thread-control.js';
 import { systemClock as clock, delay } from '#runtime/time/clock.js';
@@ -54,6 +59,7 @@ export abstract class ThreadedService<
   protected supervisor: Supervisor<Control> | undefined;
   protected isStartInterrupted = false;
   private metrics: MetricsListener | undefined;
+  private portClaim: PortClaim | undefined;
   private readinessWatch: ReadinessWatch | undefined;
 
   constructor(
@@ -76,6 +82,8 @@ export abstract class ThreadedService<
     } catch (error) {
       await this.stop().catch(() => undefined);
       throw error;
+    } finally {
+      this.portClaim?.release();
     }
   }
 
@@ -134,6 +142,13 @@ export abstract class ThreadedService<
       );
       throw new CodedError(rejected.code, message, { cause });
     }
+  }
+
+  /** Returns the main port, which no other Halos process can take until `open` has ended. */
+  protected async choosePort(): Promise<number> {
+    const { host, port } = this.options.listen;
+    this.portClaim = await claimPort(host, port);
+    return this.portClaim.port;
   }
 
   /** Starts the periodic readiness check, and writes the ready file after its first success. */

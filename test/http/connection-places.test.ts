@@ -2,7 +2,7 @@
 import { connect, type Socket } from 'node:net';
 import t, { type Test } from 'tap';
 import { connectionShare } from '#apps/server/connection-share.js';
-import { proveFreePort } from '#runtime/threads/exclusive-port.js';
+import { claimPort } from '#runtime/threads/exclusive-port.js';
 import { type Clock, systemClock } from '#runtime/time/clock.js';
 import { call, rawRequest } from '../fixtures/http/http-client.js';
 import { CapturedLog, type Front, startFront, until } from '../fixtures/http/http-front.js';
@@ -21,7 +21,8 @@ async function start(t: Test): Promise<{ front: Front; pass: (ms: number) => voi
   };
   // A fixed port outside the ephemeral range, as a real server has, so that it can be rebound after
   // a pause.
-  const port = await proveFreePort('127.0.0.1', 0);
+  const { port, release } = await claimPort('127.0.0.1', 0);
+  t.teardown(release);
   const front = await startFront({ clock, options: { port, connectionsMax: CONNECTIONS_MAX } });
   t.teardown(() => front.close());
   const pass = (ms: number): void => {

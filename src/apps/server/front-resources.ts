@@ -1,11 +1,10 @@
 /**
- * Prepares what HTTP threads need beyond the options: a port, keys and the modules' settings. The
+ * Prepares what HTTP threads need beyond the options: the URL, keys and the modules' settings. The
  * main thread runs this once at startup.
  */
 
 import type { Keyring } from '#audit/format/keyring.js';
 import { systemRandom } from '#runtime/random.js';
-import { proveFreePort } from '#runtime/threads/exclusive-port.js';
 import { type ActorSettings, MODULE_OPTIONS } from './module-options.js';
 import type { ServeOptions } from './options.js';
 import type { FrontOptions } from './services.js';
@@ -19,11 +18,11 @@ export interface FrontResources extends Pick<FrontOptions, 'port' | 'hmacKey' | 
 
 export async function resolveFrontResources(
   { listen, publicUrl, modules }: Pick<ServeOptions, 'listen' | 'publicUrl' | 'modules'>,
+  port: number,
   keyring: Keyring,
   forActors: ActorSettings,
 ): Promise<FrontResources> {
   const { host } = listen;
-  const port = await proveFreePort(host, listen.port);
   const url = `http://${host.includes(':') ? `[${host}]` : host}:${port}`;
   const startup = { origin: publicUrl ?? url, keyring, random: systemRandom };
   return {

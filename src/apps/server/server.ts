@@ -194,7 +194,8 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
       const more = [await this.problemMetric.family(), ...(await this.moreMetrics())];
       return { ...ownMetrics, others: [...ownMetrics.others, ...more] };
     });
-    const frontResources = await resolveFrontResources(options, evidence.keyring, forActors);
+    const port = await this.choosePort();
+    const frontResources = await resolveFrontResources(options, port, evidence.keyring, forActors);
     this.provisions = provisionsOf(options, forActors, frontResources.modules);
     const supervisor = this.makeSupervisor(
       storage,

@@ -14,7 +14,6 @@ import type { Readiness } from '#http/routes/probe-routes.js';
 import type { Log } from '#runtime/log/log.js';
 import { programFile } from '#runtime/program-file.js';
 import { systemRandom as random, uuidV7 } from '#runtime/random.js';
-import { proveFreePort } from '#runtime/threads/exclusive-port.js';
 import { type ActorThreadSpec, Supervisor } from '#runtime/threads/supervisor.js';
 import { systemClock as clock } from '#runtime/time/clock.js';
 import { type AdminTokensWatch, watchAdminTokens } from '#startup/admin-tokens.js';
@@ -86,7 +85,7 @@ export class ShadowService extends ThreadedService<ShadowOptions, ShadowFrontCon
     });
     const { listen } = options;
     const metricsUrl = await this.openMetrics(() => this.collectMetrics());
-    const port = await proveFreePort(listen.host, listen.port);
+    const port = await this.choosePort();
     const supervisor = this.makeSupervisor(storage, config, pairKey, port);
     this.supervisor = supervisor;
     await supervisor.start();

@@ -14,20 +14,52 @@ const FIRST_PORT = 10_240;
 const PORTS = 22_528;
 const ATTEMPTS = 64;
 
-/**
- * Binds the port exclusively, closes it and returns it. For port 0 it picks one, starting from the
- * process ID so that concurrent processes try different ports. Throws a `listenFailure`.
- */
-export async function proveFreePort(host: string, port: number): Promise<number> {
-  for (let attempt = 0; port === 0 && attempt < ATTEMPTS; attempt += 1) {
-    const candidate = FIRST_PORT + ((process.pid + attempt * ATTEMPTS) % PORTS);
-    const free = await bind(host, candidate).catch(() => undefined);
-    if (free !== undefined) return free;
-  }
-  return bind(host, port);
+export interface PortClaim {
+  readonly port: number;
+  /** Call it once the HTTP threads listen, or the start has failed. */
+  release(): void;
 }
 
-async function bind(host: string, port: number): Promise<number> {
+/**
+ * Proves that the port is free, and keeps other Halos processes from doing the same until the claim
+ * is released. For port 0 it picks one, starting from the process ID so that concurrent processes
+ * try different ports. Throws a `listenFailure`.
+ */
+export async function claimPort(host: string, port: number): Promise<PortClaim> {
+  for (let attempt = 0; port === 0 && attempt < ATTEMPTS; attempt += 1) {
+    const candidate = FIRST_PORT + ((process.pid + attempt * ATTEMPTS) % PORTS);
+    const free = await claimPort(host, candidate).catch(() => undefined);
+    if (free !== undefined) return free;
+  }
+  if (port === 0) return claimPort(host, await proveFreePort(host, 0));
+  const release = await lock(host, port);
+  try {
+    return { port: await proveFreePort(host, port), release };
+  } catch (error) {
+    release();
+    throw error;
+  }
+}
+
+/**
+ * Takes a lock that is named after the address, and returns its release. The lock is an abstract
+ * socket, which belongs to the network namespace and ends with its process. Only Linux has those,
+ * and only there do threads share a port.
+ */
+async function lock(host: string, port: number): Promise<() => void> {
+  const holder = createServer((socket) => socket.destroy());
+  if (process.platform === 'linux') {
+    holder.listen(`\0halos-port-${port}-${host}`);
+    await once(holder, 'listening').catch((cause: NodeJS.ErrnoException) => {
+      // A sandbox that forbids such sockets must not prevent the start.
+      if (cause.code === 'EADDRINUSE') throw listenFailure('listen', { host, port }, cause);
+    });
+  }
+  return () => void holder.close();
+}
+
+/** Binds the port exclusively, closes it and returns it. Throws a `listenFailure`. */
+export async function proveFreePort(host: string, port: number): Promise<number> {
   const server = createServer();
   server.listen({ host, port, exclusive: true });
   try {

@@ -17,6 +17,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
+import { claimPort } from '#runtime/threads/exclusive-port.js';
 import { containing, matches } from '../../fixtures/match.js';
 import { startHaloCluster } from '../../fixtures/programs/halo-cluster.js';
 import {
@@ -26,6 +27,7 @@ import {
   newInstallation,
   READY_WITHIN_MS,
 } from '../../fixtures/programs/halo-server.js';
+import { appliesHere } from '../../fixtures/restricted.js';
 
 const PROGRAM = fileURLToPath(new URL('../../../src/cli/halo-server.js', import.meta.url));
 const fileBackend = (): string[] => ['--data-dir', mkdtempSync(join(tmpdir(), 'halo-data-'))];
@@ -142,6 +144,17 @@ t.test('a wrong signing key is reported with its file and the remedy', async (t)
   await eventually(() => server.output.includes('"level":"error"'), READY_WITHIN_MS);
   const message = `${installation.keyFile} lacks the key that signs this audit log. Restore`;
   matches(t, server.output, containing(message));
+});
+
+t.test('of two servers that start together, only one gets the port', async (t) => {
+  if (!appliesHere(t, 'a claimed port')) return;
+  const { port, release } = await claimPort('127.0.0.1', 0);
+  t.teardown(release);
+  const options = ['--listen', `127.0.0.1:${port}`];
+  const server = HaloServer.spawn(newInstallation(), fileBackend(), options);
+  t.teardown(() => server.stop('SIGKILL'));
+  await eventually(() => /"code":"port_taken"|"Ready\."/.test(server.output), READY_WITHIN_MS);
+  matches(t, server.output, containing('"code":"port_taken"'));
 });
 
 t.test('a port that is in use is reported, with exit code 1', async (t) => {
