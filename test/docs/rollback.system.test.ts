@@ -49,14 +49,15 @@ testWithRelease(t, LAST_RELEASE, 'the notes name what that release rejects', asy
 testWithRelease(t, LAST_RELEASE, 'a used setup upgrades and rolls back', async (t, server) => {
   const setup = await NewSetup.open(t);
   const released = (name: string) => join(dirname(server), `${name}.js`);
-  const follow = (text: string) => {
+  const follow = async (text: string) => {
     const commands = fromManual('operations/upgrade', text)
       .replace('systemctl stop halos', '')
+      .replace('$(halo --version)', (await setup.must('halo', '--version')).trim())
       .replaceAll('/srv/halos', '"$HOME"/halos')
       .replaceAll('/backup', '$HOME/backup')
       .replace('-p $HOME/backup', '-p "$HOME"/backup')
       .replace('-d $HOME/backup', '-d "$HOME"/backup');
-    return setup.spawn('sh', ['-ec', commands]);
+    return setup.spawn('sh', ['-c', commands]);
   };
   const sinks = join(setup.home, 'halos/secrets/sinks.yaml');
   setup.pathOf = released;
@@ -66,7 +67,7 @@ testWithRelease(t, LAST_RELEASE, 'a used setup upgrades and rolls back', async (
   await setup.up();
   await setup.admin('PUT', '/kill-list/agent/before', { reason: 'A test.' });
   await setup.stop();
-  matches(t, await follow('mkdir -p /backup'), { code: 0 });
+  matches(t, await follow('mkdir -p /backup'), { code: 0, err: '' });
 
   setup.pathOf = programPath;
   const parts = join(setup.home, 'parts');
@@ -82,8 +83,12 @@ testWithRelease(t, LAST_RELEASE, 'a used setup upgrades and rolls back', async (
   await setup.stop();
   writeFileSync(sinks, 'sinks: [{name: dm, type: webhook, format: slack-dm, tokenFile: token}]\n');
 
-  // The last command is `diff`, which reports the updated starter rules.
-  matches(t, await follow('newer-settings'), { code: 1, out: /^diff -r policy/m, err: '' });
+  // A later copy has the newer settings, so the rollback must not use it.
+  await follow('mkdir -p /backup');
+
+  const rolledBack = await follow('newer-settings');
+  matches(t, rolledBack, { code: 0, out: /^\+\+\+ policy\/hooks/m, err: '' });
+  matches(t, rolledBack.out, /^\+sinks: .*slack-dm/m, 'changes outside the policy are shown too');
   setup.pathOf = released;
   await setup.must('halo', 'policy', 'check', 'halos/policy');
   await setup.up();
