@@ -301,7 +301,10 @@ class DecisionsParts implements StreamParts<typeof decisions, DecisionsState, De
     const { log } = this.environment;
     if (outcome.policy === undefined) {
       const [issue] = outcome.issues;
-      log.error({ issue }, 'The policy was rejected. The last valid policy, if any, stays active.');
+      const effect = this.holder.active
+        ? 'The last valid policy stays active.'
+        : 'The server is not ready until you correct it.';
+      log.error({ issue }, `The policy was rejected. ${effect}`);
       return;
     }
     for (const issue of outcome.issues.slice(0, WARNINGS_LOGGED_MAX)) {

@@ -13,6 +13,7 @@ import type { ObservedNames } from '#policy/names/name-check.js';
 import { openPolicy, type Policy } from '#policy/policy.js';
 import type { PolicyIssue } from '#policy/validation/issue.js';
 import { CodedError } from '#runtime/failure.js';
+import { counted } from '#runtime/text/plural.js';
 import { asChecked } from '#runtime/yaml/issue.js';
 import { modelListIssues } from './policy-gateway.js';
 import { issueLine } from './policy-issues.js';
@@ -63,7 +64,7 @@ export async function checkPolicy(
   const settingsText = settings.map(({ name }) => `, ${name}`).join('');
   const verdict = accepted
     ? `accepted: ${policy.policies} policies${settingsText}, digest ${digest}`
-    : `rejected: ${errors} errors`;
+    : `rejected: ${counted(errors, 'error')}`;
   const output = {
     value: { accepted, digest, policies: policy?.policies ?? 0, issues },
     text: [...lines, verdict, ''].join('\n'),

@@ -66,7 +66,7 @@ t.test('policy check reports file, line, column and an exit code', async (t) => 
   const bad = policyDir({ 'x.cedar': '\npermit (principal, action, resource);' });
   const result = await halo('policy', 'check', bad);
   t.equal(result.code, 1);
-  t.match(result.out, /^x\.cedar:2:1: error: .* \(permit_unconditional\)\nrejected: 1 errors\n$/);
+  t.match(result.out, /^x\.cedar:2:1: error: .* \(permit_unconditional\)\nrejected: 1 error\n$/);
   const json = await halo('policy', 'check', bad, '--json');
   matches(t, json.json, { accepted: false, issues: [{ file: 'x.cedar', line: 2, column: 1 }] });
   t.equal((await halo('policy', 'check', '/nonexistent')).code, 1);
