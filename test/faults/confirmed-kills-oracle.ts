@@ -13,7 +13,7 @@ import {
 } from '#actors/kill-list/ack-status.js';
 import { Api, ApiError } from '#command-line/api/api.js';
 import { systemClock } from '#runtime/time/clock.js';
-import { call, streamOf } from '../fixtures/gateway/client.js';
+import { call } from '../fixtures/gateway/client.js';
 import { spawnGateway, writeGatewayFiles } from '../fixtures/gateway/site.js';
 import { StandIn } from '../fixtures/gateway/stand-in.js';
 import type { Nginx } from '../fixtures/http/nginx.js';
@@ -25,8 +25,9 @@ import { startOperatorsSite } from './operators-site.js';
 import type { Oracle, World } from './oracle.js';
 
 const CONFIG = { budgets: [], onOutage: { credentials: '1h', budgets: 'allow' } };
-/** The site's policy permits only the model of this API. */
-const PERMITTED = streamOf('messages');
+/** These calls use a model of their own, so that no other oracle's budget is charged for them. */
+export const CONFIRMED_KILLS_RULE =
+  '@id("mini") permit (principal, action, resource == Model::"mini");';
 /** Long enough for a confirmation, if no gateway is missing. */
 const WAIT = { forMs: 3_000, connectedOnly: false };
 const RETRY_MS = 250;
@@ -135,7 +136,7 @@ export class ConfirmedKillsOracle implements Oracle {
 
   /** The number of gateways that forward a call. */
   private async admitting(credential: string): Promise<number> {
-    await Promise.all(this.pods.map(({ process }) => call(process.url, credential, PERMITTED)));
+    await Promise.all(this.pods.map(({ process }) => call(process.url, credential)));
     return this.provider!.calls.splice(0).length;
   }
 

@@ -10,7 +10,7 @@ import { AgentsOracle } from './agents-oracle.js';
 import { AnswersOracle } from './answers-oracle.js';
 import { BUDGETS, BudgetsOracle } from './budgets-oracle.js';
 import { Clients } from './clients.js';
-import { ConfirmedKillsOracle } from './confirmed-kills-oracle.js';
+import { CONFIRMED_KILLS_RULE, ConfirmedKillsOracle } from './confirmed-kills-oracle.js';
 import { ConnectionsOracle } from './connections-oracle.js';
 import { DeviceOracle } from './device-oracle.js';
 import { FAULTS } from './faults.js';
@@ -29,6 +29,7 @@ const MODEL_CALLS_PER_SECOND = 6;
 export const POLICY = {
   ...ADMISSION_POLICY,
   'claude.cedar': MODEL_CALL_RULE,
+  'mini.cedar': CONFIRMED_KILLS_RULE,
   'budgets.yaml': `budgets:${BUDGETS}${ADMISSION_BUDGETS}${MODEL_CALL_BUDGETS}`,
 };
 

@@ -1,7 +1,7 @@
 /** The audit chainer with the file backend, which chains each event in its own commit. */
 import t, { type Test } from 'tap';
 import { evidenceProblems } from '#actors/audit-chain/metrics.js';
-import { KIND_CHECKPOINT, KIND_GENESIS, KIND_RESTORE_ACCEPTED } from '#audit/format/format.js';
+import { KIND_GENESIS, KIND_RESTORE_ACCEPTED } from '#audit/format/format.js';
 import { systemRandom } from '#runtime/random.js';
 import { systemClock } from '#runtime/time/clock.js';
 import type { DirectLinker } from '#storage/chain-linker.js';
@@ -50,12 +50,7 @@ t.test('after a lost checkpoint, recording stops until an operator accepts the l
   await one.audit.acceptRestore({ by });
   t.ok(one.allowed());
   t.strictSame(evidenceProblems(one.host.snapshots()), []);
-  t.strictSame(await kinds(one), [
-    KIND_GENESIS,
-    KIND_RESTORE_ACCEPTED,
-    KIND_CHECKPOINT,
-    'server.started',
-  ]);
+  t.strictSame(await kinds(one), [KIND_GENESIS, KIND_RESTORE_ACCEPTED, 'server.started']);
 });
 
 t.test('the reason for a stopped chain is reported only while it applies', async (t) => {

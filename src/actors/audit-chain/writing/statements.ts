@@ -76,8 +76,6 @@ export class Statements {
     const record = await this.append({ kind: 'restore', by, lost: lost.range });
     this.verified.startOver();
     await this.writePublished(() => published.forget(lost.checkpoints));
-    // A checkpoint marks the new history at its start, so that a second restore is noticed too.
-    await this.checkpoint({ by: SERVER });
     return record;
   }
 
