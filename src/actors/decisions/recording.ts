@@ -82,7 +82,7 @@ export class Recording {
     // path or URL.
     const recordsArguments =
       opensApproval || use !== undefined || (!!input.hook && request.action !== 'tool:call');
-    const recorded = withKeyedDigests(input, this.process.recorder);
+    const recorded = withKeyedDigests(input, this.process.recorder, this.unit.nowMs);
     const data = recordedData(recorded, recordsArguments, this.process.recorder);
     const omitsArguments = data.arguments !== (recorded.arguments ?? null);
     if (opensApproval && omitsArguments && this.unit.fill > LARGE_FILL_MAX) {

@@ -58,15 +58,19 @@ export interface Recording {
 
 /**
  * Returns a hook call as it is recorded, with an HMAC in place of each digest of a file's content.
- * A reader of the log could otherwise hash guesses of a short file until one matches. Approvals stay
- * bound to the original call, so that they are the same on every replica and with every key.
+ * A reader of the log could otherwise hash guesses of a short file until one matches. The HMAC covers
+ * the record's time, so approvals must stay bound to the call as it was sent.
  */
 export function withKeyedDigests(
   input: NormalizedDecide,
   recorder: EvidenceRecorder,
+  atMs: number,
 ): NormalizedDecide {
   const text = input.hook && input.argumentsText;
-  const keyed = text?.replace(SUMMARY_DIGEST, (one) => `hmac:${recorder.hmac(CONTENT_LABEL, one)}`);
+  const keyed = text?.replace(
+    SUMMARY_DIGEST,
+    (digest) => `hmac:${recorder.hmac(CONTENT_LABEL, hashedText(atMs, digest))}`,
+  );
   if (keyed === undefined || keyed === text) return input;
   return { ...input, arguments: fromJson(keyed) as JsonObject, argumentsText: keyed };
 }
@@ -112,7 +116,7 @@ export function hookRecord(
   };
 }
 
-/** Whether the record differs from what the device sent. */
+/** Whether the record masks or omits a part of the call. */
 export function hidesPart(
   input: NormalizedDecide,
   { context, arguments: all, resourceId }: HookRecord,
@@ -137,7 +141,7 @@ export async function verifyCommand(
   return recorder.isHmac(COMMAND_LABEL, hashedText(Date.parse(decision.at), command), hmac);
 }
 
-/** The HMAC covers the time, so that running a guessed command does not reproduce a record's. */
-function hashedText(atMs: number, command: string): string {
-  return `${new Date(atMs).toISOString()}\n${command}`;
+/** An HMAC covers the time, so that running a guessed call does not reproduce a record's. */
+function hashedText(atMs: number, text: string): string {
+  return `${new Date(atMs).toISOString()}\n${text}`;
 }

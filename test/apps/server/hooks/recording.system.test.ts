@@ -175,7 +175,10 @@ onEachBackend('no record has a plain hash of a file’s content', WANTED, async 
     items,
   ]);
   t.notMatch(kept, hash('sha256', '1234\n'));
-  t.equal(new Set(kept.match(/\[5 bytes, hmac:[\w.]+\]/g)).size, 2, 'one HMAC for each content');
+  const events = await eventsOf(one);
+  const hmacs = events.map(({ data }) => /hmac:[\w.]+/.exec(JSON.stringify(data.arguments))?.[0]);
+  t.ok(hmacs[0] && hmacs[3], 'the records have HMACs');
+  t.equal(hmacs[0] === hmacs[3], events[0].at === events[3].at, 'a later guess gets another');
   t.strictSame(
     items.map(({ masked }) => masked),
     [false, false],
