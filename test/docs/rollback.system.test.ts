@@ -84,10 +84,12 @@ testWithRelease(t, LAST_RELEASE, 'a used setup upgrades and rolls back', async (
   writeFileSync(sinks, 'sinks: [{name: dm, type: webhook, format: slack-dm, tokenFile: token}]\n');
 
   // A later copy has the newer settings, so the rollback must not use it.
-  await follow('mkdir -p /backup');
+  matches(t, await follow('mkdir -p /backup'), { code: 0, err: '' });
+  writeFileSync(join(setup.home, 'halos/policy/later.cedar'), '// A later rule\n');
 
   const rolledBack = await follow('newer-settings');
   matches(t, rolledBack, { code: 0, out: /^\+\+\+ policy\/hooks/m, err: '' });
+  matches(t, rolledBack.out, /^\+\/\/ A later rule/m, 'a new file is shown in full');
   matches(t, rolledBack.out, /^\+sinks: .*slack-dm/m, 'changes outside the policy are shown too');
   setup.pathOf = released;
   await setup.must('halo', 'policy', 'check', 'halos/policy');
