@@ -144,7 +144,7 @@ export abstract class ThreadedService<
     }
   }
 
-  /** Returns the main port, which no other Halos process can take until `open` has ended. */
+  /** Returns the main port. Until `open` has ended, a second start with this address fails. */
   protected async choosePort(): Promise<number> {
     const { host, port } = this.options.listen;
     this.portClaim = await claimPort(host, port);

@@ -21,9 +21,9 @@ export interface PortClaim {
 }
 
 /**
- * Proves that the port is free, and keeps other Halos processes from doing the same until the claim
- * is released. For port 0 it picks one, starting from the process ID so that concurrent processes
- * try different ports. Throws a `listenFailure`.
+ * Proves that the port is free, and rejects other claims of that host and port until this one is
+ * released. For port 0 it picks one, starting from the process ID so that concurrent processes try
+ * different ports. Throws a `listenFailure`.
  */
 export async function claimPort(host: string, port: number): Promise<PortClaim> {
   for (let attempt = 0; port === 0 && attempt < ATTEMPTS; attempt += 1) {

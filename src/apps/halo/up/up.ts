@@ -153,7 +153,6 @@ class UpServer extends Server {
   override async start(): Promise<void> {
     await super.start();
     const { host, port } = this.up.gateway.listen;
-    // A check for any free port would briefly take the one that the server is about to listen on.
     if (port === 0) return;
     await proveFreePort(host, port).catch(async ({ message }: Error) => {
       await this.stop();
