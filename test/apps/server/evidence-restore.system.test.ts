@@ -97,7 +97,7 @@ t.test('a second restore of one backup needs a second final export', async (t) =
   let server = await start();
   const halo = (...words: string[]) =>
     runInProcess(runHalo, [...words, '--url', server.url, '--token-file', tokenFile]);
-  // The backup has a recent checkpoint, so no other is due after a restore.
+  // The backup has a recent checkpoint, so no other is due during this test.
   await halo('audit', 'checkpoint');
   await server.stop();
   const backup = await takeBackup(cluster.cluster.server);
@@ -114,24 +114,19 @@ t.test('a second restore of one backup needs a second final export', async (t) =
     await eventually(exports, 30_000, 'the final export');
     await backup.restore();
     server = await start();
-    matches(
-      t,
-      await halo('audit', 'accept-restore'),
-      { exitCode: 0 },
-      `${name}: a loss is noticed`,
-    );
     return file;
   };
 
   server = await start();
   // The first history is the longer one, so sequence numbers do not reveal the second.
-  for (let count = 0; count < 30; count += 1) await halo('audit', 'checkpoint');
+  for (let count = 0; count < 30; count += 1) await server.enroll(`user-${count}`);
   const first = await restore('first.jsonl');
   matches(t, await halo('audit', 'redo', first), { exitCode: 0 });
   await halo('kill', 'agent', 'between', '--reason', 'r', '--yes');
   await allChained(cluster);
 
   const second = await restore('second.jsonl');
+  matches(t, await halo('audit', 'accept-restore'), { exitCode: 0 }, 'the loss is noticed');
   matches(t, await halo('audit', 'redo', first), { exitCode: 1, err: /no source is known/ });
   matches(t, await halo('audit', 'redo', second), { exitCode: 0, out: /kill agent.between/ });
 });

@@ -242,7 +242,7 @@ class HistorySearch {
   /**
    * Adds a doubt unless the branch is known to reach the end of the lost history. The proof is a
    * source with the whole log, the last record of the data being replaced, or a recent final
-   * export. The last two count only if the branch has every checkpoint that is known to be lost.
+   * export. The last two do not count if they lack a checkpoint that is known to be lost.
    */
   private async checkEnd(
     latest: Branch,

@@ -8,7 +8,7 @@ import type { RedoRequest } from '#actors/audit-chain/cli/redo-command.js';
 import { serverSource } from '#actors/audit-chain/cli/source.js';
 import { ARCHIVE_FOLDER, KIND_KEY_ROTATED } from '#audit/format/format.js';
 import { operation } from '#client/api/operations.js';
-import type { Api } from '#command-line/api/api.js';
+import { type Api, ApiError } from '#command-line/api/api.js';
 import { findLocalServer, findSetupDirectory } from '#command-line/api/local-server.js';
 import type { CommandOutput, Output } from '#command-line/program/command.js';
 import { printable } from '#command-line/program/console.js';
@@ -48,6 +48,7 @@ export async function runRedo(
     const history = await findLostHistory(kept, sources, systemClock.wallMs());
     return { history, rotation: lostRotation(history, kept) };
   });
+  if (!isDry) await markHistory(api, output);
   const plan = planRedo(history, { nowMs: systemClock.wallMs(), isServing: true });
   const withholdsGrants = history.doubts.length > 0 && !acceptsLoss;
   const redos = withholdsGrants ? withoutGrants(plan, `waits for ${ACCEPT}`) : plan;
@@ -74,6 +75,19 @@ export async function runRedo(
   const isComplete = risk === undefined && outcomes.length === 0;
   const lines = [...historyLines(history), ...(isComplete ? ['Nothing to redo.'] : [])];
   return { value: outcomes, text: `${lines.join('\n')}\n`, hasFailed };
+}
+
+/**
+ * Publishes a checkpoint of the restored history. A second restore loses it, which shows that the
+ * sources of this redo are outdated. A failure must not keep restrictions from being repeated.
+ */
+async function markHistory(api: Api, output: Output): Promise<void> {
+  try {
+    await api.call('POST /api/v1/audit/checkpoint', { body: {} });
+  } catch (error) {
+    if (!(error instanceof ApiError)) throw error;
+    output.err(`halo: no checkpoint was published: ${printable(error.message)}\n`);
+  }
 }
 
 /** Returns the key rotation to repeat, if one was lost, so that a replaced key stops signing. */
