@@ -311,7 +311,7 @@ async function testUndo(t: Test, desk: Desk): Promise<void> {
   const variables = await leaveHalos(desk);
   await eventually(async () => (await setup.spent()) > 0, WITHIN_MS, 'the charge');
   const without = await offeredTools(desk, variables);
-  t.ok(without.length > 3, 'the tools were found');
+  t.ok(without.length > 3, 'the tools were found', { ended: desk.ended });
   const differing = [...new Set([...withHalos, ...without])].filter(
     (name) => withHalos.includes(name) !== without.includes(name),
   );
