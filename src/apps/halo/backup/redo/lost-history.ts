@@ -112,8 +112,8 @@ function lostCheckpointOf({ data }: Fields): PublishedCheckpoint {
 }
 
 /**
- * Whether the run ends before the checkpoint, or has another record in its place. The latter happens
- * if one backup is restored twice, and the run is from before the first restore.
+ * Whether the run ends before the checkpoint, or has another record in its place. The latter
+ * happens if one backup is restored twice, and the run is from before the first restore.
  */
 function lacks(run: Run, { seq, hash }: PublishedCheckpoint): boolean {
   return seq >= run.first.seq && fingerprintAt(run, seq) !== fingerprintOf(hash);
