@@ -393,7 +393,7 @@ export const PROFILES = [
     ...SERVERS_IN_TURN,
     name: 'company',
     title: 'A company’s month',
-    summary: 'disk, memory, restart time and the console after each working day of 100 engineers',
+    summary: 'disk, memory, restart time and the console after each working day of a company',
     rounds: 1,
     durationSeconds: 1_800,
     devices: 100,
