@@ -261,13 +261,17 @@ t.test('a final export does not vouch for a second restore of the same backup', 
     return ['chain.restore_accepted', { lost_from: BACKUP.length, lost_to: seq, lost_hash: hash }];
   };
   const served = continued(BACKUP, [START, START, START, START, ['chain.checkpoint', {}]]);
-  const final = source('named', continued(served, FINAL));
+  const old = continued(served, FINAL);
+  const final = source('named', old);
   const first = continued(BACKUP, [acceptingLossOf(served)]);
   matches(t, await redoing(first, [final]), CLEAN);
   // This history is shorter than the export, so only its checkpoint's hash reveals it.
   const between = continued(first, [kill('a'), ['chain.checkpoint', {}]]);
   const second = continued(BACKUP, [acceptingLossOf(between)]);
   matches(t, await redoing(second, [final]), { doubts: [/no source is known/] });
+  const archived = [source('named', old.slice(-3)), source('part', old.slice(0, -3))];
+  const withArchive = await redoing(second, archived);
+  matches(t, withArchive, { doubts: [/no source is known/] }, 'also if its place is archived');
   const newer = source('named', continued(between, FINAL));
   const again = continued(BACKUP, [acceptingLossOf(between)]);
   t.strictSame(await redoing(again, [final, newer]), { repeated: ['kill agent/a'], ...CLEAN });

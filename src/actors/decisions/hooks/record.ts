@@ -58,8 +58,8 @@ export interface Recording {
 
 /**
  * Returns a hook call as it is recorded, with an HMAC in place of each digest of a file's content.
- * A reader of the log could otherwise hash guesses of a short file until one matches. The HMAC
- * covers the record's time, so approvals must stay bound to the call as it was sent.
+ * A reader of the log could otherwise hash guesses of a short file until one matches. The result
+ * changes with the time, so bind approvals to `input` instead.
  */
 export function withKeyedDigests(
   input: NormalizedDecide,

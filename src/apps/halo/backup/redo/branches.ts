@@ -56,6 +56,8 @@ export interface Branch {
   /** The last record that the branch shares with the kept log, as far as that is known. */
   readonly forkSeq: number;
   readonly events: readonly ReadRecord[];
+  /** The parts of runs that it consists of, newest first. */
+  readonly pieces: readonly Piece[];
   /** A sentence for each part of the branch that the sources lack. */
   readonly gaps: readonly string[];
   /** Whether the branch has another first record, and so belongs to another audit log. */
@@ -66,6 +68,17 @@ export interface Branch {
 interface Piece {
   readonly run: Run;
   readonly toSeq: number;
+}
+
+/**
+ * Whether the branch ends before that record, or has another in its place. The latter happens if
+ * one backup is restored twice, and the branch is from before the first restore.
+ */
+export function lacks({ pieces }: Branch, { seq, hash }: Omit<KeptRecord, 'time'>): boolean {
+  const piece = pieces.findLast(({ toSeq }) => seq <= toSeq);
+  if (piece === undefined) return true;
+  const fingerprint = fingerprintAt(piece.run, seq);
+  return fingerprint !== undefined && fingerprint !== fingerprintOf(hash);
 }
 
 export class Branches {
@@ -111,7 +124,7 @@ export class Branches {
     const gaps: string[] = [];
     const branch = (forkSeq: number, isForeign = false): Branch => {
       const events = pieces.toReversed().flatMap((piece) => eventsIn(piece, forkSeq));
-      return { end, forkSeq, events, gaps, isForeign };
+      return { end, forkSeq, events, pieces, gaps, isForeign };
     };
     for (let piece: Piece = { run: end, toSeq: end.last.seq }; ;) {
       pieces.push(piece);

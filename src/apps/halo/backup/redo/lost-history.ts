@@ -20,11 +20,10 @@ import { isRecord } from '#runtime/json.js';
 import { DAY_MS } from '#runtime/time/units.js';
 import type { PublishedCheckpoint } from '#storage/published-checkpoints.js';
 import { isRepeat } from '#storage/writes/redo.js';
-import { type Branch, Branches, type KeptLog } from './branches.js';
+import { type Branch, Branches, type KeptLog, lacks } from './branches.js';
 import { changesOf, enteredEpoch, KIND_RETIRED, textAt } from './changes.js';
 import {
   fingerprintAt,
-  fingerprintOf,
   type ReadSource,
   type Run,
   readSource,
@@ -109,14 +108,6 @@ function isRestoredAgain({ events, end }: Branch, keptEvents: readonly Fields[])
 function lostCheckpointOf({ data }: Fields): PublishedCheckpoint {
   const { lost_to: seq, lost_hash: hash } = isRecord(data) ? data : {};
   return { seq: Number(seq), hash: String(hash) };
-}
-
-/**
- * Whether the run ends before the checkpoint, or has another record in its place. The latter
- * happens if one backup is restored twice, and the run is from before the first restore.
- */
-function lacks(run: Run, { seq, hash }: PublishedCheckpoint): boolean {
-  return seq >= run.first.seq && fingerprintAt(run, seq) !== fingerprintOf(hash);
 }
 
 /** One evaluation of the sources that have been read so far. */
@@ -256,7 +247,7 @@ class HistorySearch {
       (fields) => fields['kind'] === KIND_RESTORE_ACCEPTED && timeOf({ fields }) > timeOf(last),
     );
     const lost = [published ?? [], accepted.map(lostCheckpointOf)].flat();
-    const lacksCheckpoint = lost.some((checkpoint) => lacks(latest.end, checkpoint));
+    const lacksCheckpoint = lost.some((checkpoint) => lacks(latest, checkpoint));
     const endsReplacedData = this.signedRuns.some(
       (run) => run.source.role === 'current' && run.last.hash === last.hash,
     );

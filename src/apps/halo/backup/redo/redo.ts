@@ -32,6 +32,9 @@ import { timeOf } from './runs.js';
 import { type ServerLog, withServerLog } from './server-log.js';
 import { fileSource, folderSources, type LogSource, namedSources } from './sources.js';
 
+/** A checkpoint takes milliseconds, and the kills to repeat wait for it. */
+const CHECKPOINT_WITHIN_MS = 5_000;
+
 /**
  * Runs the command. The restore has already happened, so restrictions are repeated even if the
  * operator has not accepted that records may be missing. Grants wait for that acceptance.
@@ -78,15 +81,19 @@ export async function runRedo(
 }
 
 /**
- * Publishes a checkpoint of the restored history. A second restore loses it, which shows that the
- * sources of this redo are outdated. A failure must not keep restrictions from being repeated.
+ * Publishes a checkpoint of the restored history. If the backup is restored again, that checkpoint
+ * is lost, and the earlier final export does not have it. The next redo then distrusts that export.
+ * A failure here must not keep restrictions from being repeated.
  */
 async function markHistory(api: Api, output: Output): Promise<void> {
   try {
-    await api.call('POST /api/v1/audit/checkpoint', { body: {} });
+    await api.limitedTo(CHECKPOINT_WITHIN_MS).call('POST /api/v1/audit/checkpoint', { body: {} });
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
-    output.err(`halo: no checkpoint was published: ${printable(error.message)}\n`);
+    output.err(
+      'halo: run `halo audit checkpoint` later, or a second restore may go unnoticed. ' +
+        `It failed now: ${printable(error.message)}\n`,
+    );
   }
 }
 
