@@ -163,8 +163,8 @@ t.test('a write’s content is neither stored nor logged', async (t) => {
     }
     return found;
   };
-  t.ok(await holding(hash('sha256', content)), 'its hash is recorded');
-  for (const text of ['confidential', ann.hookSecret, ann.refreshToken]) {
+  t.ok(await holding(' bytes, hmac:'), 'its size and an HMAC are recorded');
+  for (const text of ['confidential', hash('sha256', content), ann.hookSecret, ann.refreshToken]) {
     t.equal(await holding(text), 0);
     t.notOk(one.output.includes(text));
   }
