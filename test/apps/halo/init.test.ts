@@ -183,7 +183,7 @@ t.test('a second `halo init` names `halo up` and --check', async (t) => {
   await halo('init', directory, '--provider', 'openai');
   matches(t, await halo('init', directory, '--provider', 'anthropic'), {
     exitCode: 1,
-    err: /is already a setup.*`halo up \S+setup`.*`halo init \S+setup --update`/,
+    err: /is already a setup.*`halo up (\S+setup|'.+setup')`.*`halo init \1 --update`/,
   });
 });
 
@@ -196,6 +196,6 @@ t.test('halo up names the server’s other options as variables of server.env', 
   });
   writeFileSync(join(directory, 'server.env'), 'HALO_DATABASE_URL_FILE=url\n');
   const { exitCode, err } = await halo('up', directory);
-  matches(t, [exitCode, err], [2, /requires HALO_\w+_FILE.*The variables are in \S+server\.env/]);
+  matches(t, [exitCode, err], [2, /requires HALO_\w+_FILE.*The variables are in .+server\.env/]);
   t.notMatch(err, / --/);
 });

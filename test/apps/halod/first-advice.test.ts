@@ -6,6 +6,7 @@ import t from 'tap';
 import { systemHost } from '#apps/halod/host.js';
 import { runHalod } from '#apps/halod/program.js';
 import { StateDirectory } from '#apps/halod/state.js';
+import { shellWord } from '#command-line/program/shell-word.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { containing, matches } from '../../fixtures/match.js';
 import { freePort } from '../../fixtures/postgres/server.js';
@@ -38,7 +39,7 @@ t.test('enrollment explains how to put a downloaded halod on the PATH', async (t
   matches(
     t,
     [exitCode, err],
-    [0, /bin is not on your PATH.*\n {2}export PATH=\S+bin'?:"\$PATH"\n/],
+    [0, /bin is not on your PATH.*\n {2}export PATH=(\S+bin|'.+bin'):"\$PATH"\n/],
   );
   t.notMatch((await enroll(bin)).err, /PATH/);
 });
@@ -46,7 +47,7 @@ t.test('enrollment explains how to put a downloaded halod on the PATH', async (t
 t.test('setup names an undo command that the shell finds', async (t) => {
   const { program, halod, install } = await simulatedLaptop(t, 'ann', 'linux');
   const { out } = await halod('setup claude-code --hooks-only');
-  matches(t, out, containing(`${program} setup claude-code --undo`));
+  matches(t, out, containing(`${shellWord(program)} setup claude-code --undo`));
   t.notMatch(out, /subscription/, 'with hooks only, the client keeps its login');
   install('bin/halod', '');
   matches(t, await halod('setup claude-code --hooks-only'), { out: /`halod setup \S+ --undo`/ });
