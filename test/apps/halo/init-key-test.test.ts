@@ -10,7 +10,7 @@ import { freePort } from '../../fixtures/postgres/server.js';
 import { runInProcess } from '../../fixtures/programs/run-in-process.js';
 
 const RIGHT_KEY = 'sk-the-right-key';
-const CHECK = /\n {2}halo-gateway check --connect --config-file \S+\n {2}halo up /;
+const CHECK = /\n {2}halo-gateway check --connect --config-file (\S+|'.+')\n {2}halo up /;
 
 const provider = await StandIn.start();
 t.teardown(() => provider.close());
