@@ -65,6 +65,36 @@ const PASSWORD_PLACEHOLDER = /^[$%*]|^__.*__$|p(?:a|%40|4)ss|pwd|secret|token|ch
 /** Passwords are shorter than tokens, and people choose some of them. */
 const PASSWORD_CHANGES_MIN = 3;
 
+/**
+ * The end of a secret's name and its value, as `.env`, `printenv`, Compose and JSON show them. Only
+ * names in capitals count, because other names are mostly those of fields in programs.
+ */
+const SECRET_VARIABLE = new RegExp(
+  /(PASSWORD|PASSWD|_PASS|SECRET|TOKEN|_KEY(?:_BASE)?|APIKEY)(?:=|: |\\*": ?)(?:\\*["'])?/.source +
+    /((?:base64:)?[\w.+/=~!@#%^&*$-]{12,4096})/.source,
+  'g',
+);
+/**
+ * What can follow a whole value. It is no part of the pattern above, whose failure would search a
+ * long value again from each name within it.
+ */
+const VALUE_END = /^[\s"'`\\,;]?$/;
+/** A finding's kind has at most 64 characters. */
+const NAME_START = /[A-Z0-9_]{0,40}$/;
+/** Many other keys name something, as a cache key or a partition key does. */
+const SECRET_KEY_NAME =
+  /(?:ACCESS|ADMIN|API|APP|AUTH|ENCRYPTION|MASTER|PRIVATE|ROLE|SECRET|SERVICE|SIGNING)_KEY/;
+/** Values that browsers get, that tests make up, or that only continue a request. */
+const OPEN_NAME = new RegExp(
+  '(?:^|_)(?:ANON|CONTINUATION|CSRF|EXAMPLE|FAKE|FIREBASE_API|IDEMPOTENCY|MAPS|MOCK|NEXT_TOKEN|' +
+    'PAGE|PUBLIC|PUBLISHABLE|REACT_APP|TEST|VITE|XSRF)(?:_|$)',
+);
+/** Paths, publishable keys, addresses of contracts, and AWS key IDs. */
+const OPEN_VALUE = /^[.~]*\/[a-z]+\/|^pk[_.]|^0x[\da-fA-F]{40}$|^A[KS]IA[A-Z0-9]{16}$/;
+/** Longer values are mostly encrypted, as in a sealed secret, unless they are JSON web tokens. */
+const VARIABLE_LENGTH_MAX = 256;
+const WEB_TOKEN = /^eyJ[\w-]+\.[\w-]+\.[\w-]+$/;
+
 const KEY_MARKER = ' PRIVATE KEY';
 const KEY_HEADER = /^-----BEGIN (?:RSA |DSA |EC |OPENSSH |PGP )?PRIVATE KEY(?: BLOCK)?-----/;
 /** A prefix of `grep` can end with a further dash. */
@@ -117,6 +147,15 @@ export function locateCredentials(
 }
 
 function* credentialsIn(
+  text: string,
+  decodes: boolean,
+  formats: readonly OwnFormat[],
+): Generator<LocatedCredential> {
+  yield* credentialsByFormIn(text, decodes, formats);
+  yield* secretVariablesIn(text, decodes, formats);
+}
+
+function* credentialsByFormIn(
   text: string,
   decodes: boolean,
   formats: readonly OwnFormat[],
@@ -216,6 +255,36 @@ function* urlPasswordsIn(text: string): Generator<LocatedCredential> {
     const needsContext = looksRandom(value);
     yield { kind: 'URL password', value, start, end: start + value.length, needsContext };
   }
+}
+
+/** Random values that only the name of their variable reveals as secrets. */
+function* secretVariablesIn(
+  text: string,
+  decodes: boolean,
+  formats: readonly OwnFormat[],
+): Generator<LocatedCredential> {
+  const variables = allMatches(text, SECRET_VARIABLE);
+  for (const { index, 0: match, 1: ending = '', 2: value = '' } of variables) {
+    const end = index + match.length;
+    if (!VALUE_END.test(text.charAt(end)) || !isSecretValue(value)) continue;
+    const [nameStart = ''] = NAME_START.exec(textBefore(text, index, CONTEXT_LENGTH)) ?? [];
+    const name = nameStart + ending;
+    if (!isSecretName(name)) continue;
+    // A value that its form reveals keeps that kind, and is one finding.
+    if (!credentialsByFormIn(nameStart + match, decodes, formats).next().done) continue;
+    yield { kind: `value of ${name}`, value, start: end - value.length, end, needsContext: true };
+  }
+}
+
+function isSecretName(name: string): boolean {
+  return !OPEN_NAME.test(name) && (!name.endsWith('_KEY') || SECRET_KEY_NAME.test(name));
+}
+
+/** A name in a program changes its letter case often too, but has no digit or a telling word. */
+function isSecretValue(value: string): boolean {
+  if (WEB_TOKEN.test(value)) return looksRandom(value.slice(value.lastIndexOf('.')));
+  if (value.length > VARIABLE_LENGTH_MAX || OPEN_VALUE.test(value)) return false;
+  return /\d/.test(value) && !PASSWORD_PLACEHOLDER.test(value) && looksRandom(value);
 }
 
 /** The next run of at least `RUN_LENGTH_MIN` of the characters that tokens consist of. */

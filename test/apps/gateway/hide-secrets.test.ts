@@ -190,6 +190,7 @@ t.test('each form is replaced whole, and overlapping ones share a placeholder', 
     [`aws_secret_access_key = ${awsSecret}\nnext`, 'AWS secret key', awsSecret],
     [`secretAccessKey: ${base64(awsSecret)}`, 'AWS secret key', base64(awsSecret)],
     [`PW=${PASSWORD}\nURL=postgres://app:${PASSWORD}@db.acme.io/a`, 'URL password', PASSWORD],
+    [`DB_PASSWORD="${PASSWORD}"\nmysql -p${PASSWORD}`, 'value of DB_PASSWORD', PASSWORD],
   ] as const) {
     const hidden = hiddenText(text);
     t.equal(hidden, text.replaceAll(secret, placeholderOf(kind, TAG)));

@@ -1,4 +1,4 @@
-import { generateKeyPairSync } from 'node:crypto';
+import { generateKeyPairSync, hash } from 'node:crypto';
 import t from 'tap';
 import { findCredentials } from '#audit/masking/credentials.js';
 import { gitHubToken, randomText } from '../../fixtures/generated-secrets.js';
@@ -20,6 +20,7 @@ t.test('a token is the same finding however a tool prints it', async (t) => {
     `notes.txt-12-${TOKEN}`,
     `data:\n  token: ${base64(TOKEN)}\n`,
     `AUTH=${base64(`ann:${TOKEN}`)}`,
+    `  GITHUB_TOKEN: ${base64(TOKEN)}`,
     `It is ${TOKEN}.`,
     `\u001b[01;31m\u001b[K${TOKEN}\u001b[m`,
     `/login?token\\u003d${TOKEN}`,
@@ -115,6 +116,62 @@ t.test('identifiers, publishable keys and examples are not findings', async (t) 
     `${random(8)}${TOKEN}`,
   ]) {
     t.strictSame(find(text), [], text);
+  }
+});
+
+t.test('a random value in a secret’s variable is a finding that names the variable', async (t) => {
+  const password = `${random(9)}#7${random(9)}`;
+  for (const text of [
+    `DB_PASSWORD=${password}`,
+    `     3→DB_PASSWORD="${password}"\r\n`,
+    `+ export DB_PASSWORD='${password}'; ./migrate`,
+    `environment:\n  DB_PASSWORD: ${password} # rotated\n`,
+    JSON.stringify({ Env: ['PORT=80', `DB_PASSWORD=${password}`] }),
+    JSON.stringify(JSON.stringify({ DB_PASSWORD: password }, null, 2)),
+    JSON.stringify({ DB_PASSWORD: password }),
+    JSON.stringify(`PORT=80\nDB_PASSWORD=${password}\n`),
+    `.env: ${base64(`PORT=80\nDB_PASSWORD=${password}\n`)}`,
+  ]) {
+    t.strictSame(find(text), [{ kind: 'value of DB_PASSWORD', value: password }], text);
+  }
+  for (const [name, value] of [
+    ['SESSION_SECRET', hash('sha256', 'session')],
+    ['PGPASSWORD', `4${random(15)}`],
+    ['GEMINI_API_KEY', `AIza7${random(34)}`],
+    ['SUPABASE_SERVICE_ROLE_KEY', `eyJ${random(30)}.eyJ${random(400)}.${random(43)}`],
+    ['APP_KEY', `base64:7${random(42)}=`],
+    ['SECRET_KEY_BASE', hash('sha512', 'base')],
+  ] as const) {
+    t.strictSame(find(`${name}=${value}`), [{ kind: `value of ${name}`, value }], name);
+  }
+  const [{ kind = '' } = {}] = find(`${'A'.repeat(99)}_KEY_BASE=${password}`);
+  t.match(kind, /^[\w ]{1,64}$/, 'a long name fits a report');
+});
+
+t.test('other variables, references and simple passwords are not findings', async (t) => {
+  const value = `7${random(31)}`;
+  for (const text of [
+    ...['CACHE_KEY', 'NEXT_PUBLIC_API_KEY', 'VITE_APP_TOKEN', 'NEXT_PAGE_TOKEN', 'db_password'].map(
+      (name) => `${name}=${value}`,
+    ),
+    `DB_PASSWORD_FILE=${value}`,
+    ...[
+      'postgres',
+      'Summer2026!!',
+      '$VAULT_db2Admin9Login',
+      'vault:prod/db2Admin9Login#v4',
+      'process.env.oauth2AccessToken',
+      'readFromVaultOrFail',
+      'sha256Base64Of(login)',
+      '/run/k8s/volumes/a1b2c3d4/db',
+      `pk_live_${value}`,
+      `sk_test_${value}`,
+      `0x${hash('sha1', 'contract')}`,
+      KEY_ID,
+      `Ag${random(700)}`,
+    ].map((one) => `SERVICE_TOKEN: ${one}\n`),
+  ]) {
+    t.strictSame(find(text), [], text.slice(0, 60));
   }
 });
 
