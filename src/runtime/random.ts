@@ -60,3 +60,7 @@ export function uuidV7(random: Random, wallMs: number): string {
   const timeAndVersion = `${hex.slice(0, 8)}-${hex.slice(8, 12)}-${hex.slice(12, 16)}`;
   return `${timeAndVersion}-${hex.slice(16, 20)}-${hex.slice(20)}`;
 }
+
+export function uuidV7TimeMs(uuid: string): number {
+  return Number.parseInt(uuid.slice(0, 8) + uuid.slice(9, 13), 16);
+}

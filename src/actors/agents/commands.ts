@@ -5,10 +5,10 @@ import type { GivenOptions, OptionSpec } from '#command-line/options/option-tabl
 import { reasonOf } from '#command-line/options/reason-option.js';
 import type { CommandGroup } from '#command-line/program/command.js';
 import { type CommandOutput, Offline } from '#command-line/program/command.js';
-import { factsText } from '#command-line/program/console.js';
+import { factsText, printable } from '#command-line/program/console.js';
 import { UsageError } from '#command-line/program/exit-codes.js';
 import { deliveryOf } from './cli/deliver.js';
-import { explanation, JTI_PATTERN, revocation } from './schemas.js';
+import { explanation, JTI_PATTERN, newRevocation } from './schemas.js';
 
 const TOKEN_OPTIONS: ReadonlyArray<OptionSpec<string>> = [
   { name: 'audience', value: 'AUDIENCE', repeats: true, help: 'Audience; may be repeated' },
@@ -99,7 +99,14 @@ export const TOKEN_COMMANDS: CommandGroup = {
             path: { jti },
             body: { reason },
           });
-          return { value, text: `Revoked ${readAs(revocation, value).jti} and its descendants.\n` };
+          const { unmatched } = readAs(newRevocation, value);
+          if (unmatched === undefined) {
+            return { value, text: `Revoked ${jti} and its descendants.\n` };
+          }
+          const text =
+            `${printable(unmatched)}\nThe revocation is stored, but probably stops nothing. ` +
+            'Check the ID with `halo token explain`.\n';
+          return { value, text, hasFailed: true };
         };
       },
     },

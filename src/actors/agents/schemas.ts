@@ -25,6 +25,11 @@ export const revocation = fields({
   expiresAt: time('When the entry is dropped, after every affected token has expired.'),
 });
 
+export const newRevocation = fields({
+  ...revocation.schema,
+  unmatched: optional(name('A warning, if the audit log has no token with this ID.')),
+});
+
 /** RFC 8693 §2.2.1. */
 export const tokenResponse = fields({
   access_token: opaque(TOKEN_BYTES_MAX, 'The access token, a JWT.'),

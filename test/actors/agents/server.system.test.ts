@@ -2,6 +2,7 @@
 
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { createRemoteJWKSet, jwtVerify } from 'jose';
 import t from 'tap';
 import {
@@ -272,6 +273,26 @@ t.test('halo token exchanges, renews, issues, explains and revokes', async (t) =
   const device = ['--token-file', file('device', (await server.enroll('ann')).credential)];
   const issued = await halo('issue', 'assistant', '--audience', TOOLS, ...device);
   t.equal(await authenticated(server, issued.out.trim()), 'allowed');
+});
+
+t.test('the revocation of a mistyped ID is stored, and fails the command', async (t) => {
+  const tokenFile = join(directory, 'revoker');
+  writeFileSync(tokenFile, ADMIN_TOKEN, { mode: 0o600 });
+  const options = ['--reason', 'Leaked.', '--url', server.url, '--token-file', tokenFile];
+  const revoke = (id: string) => runCommand('halo', 'token', 'revoke', id, ...options);
+  const { jti } = claimsOf(await workload('planner'));
+  // The server does not look for a younger token.
+  await sleep(10_000);
+  const otherEnd = jti.slice(0, -1) + (jti.endsWith('0') ? '1' : '0');
+  const mistyped = [otherEnd, `agt_00${jti.slice(6)}`, `agt_ff${jti.slice(6)}`];
+  for (const id of mistyped) {
+    matches(t, await revoke(id), { code: 1, out: new RegExp(`no token with the ID ${id}`) });
+  }
+  const { text } = await server.admin('GET', '/api/v1/revocations');
+  t.ok(mistyped.every((id) => text.includes(id)));
+  matches(t, await revoke(jti), { code: 0, out: /^Revoked/ });
+  const { json } = await server.admin('GET', `/api/v1/audit?target=${jti}&tail=9`);
+  t.equal(json.items.at(-1).kind, 'agent-token.issued', 'a search finds a token by its ID');
 });
 
 t.test('forged signatures are rate limited, and replays are not', async (t) => {

@@ -29,6 +29,11 @@ t.test('an administrator explains and revokes a token', async (t) => {
   t.equal(await authenticated(server, token), '403 agent_token_revoked');
   await tab.sees('Leaked in a log', tab.row(jti));
   t.strictSame(await tab.accessibilityFindings(), []);
+  const mistyped = { 'Token ID': `agt_00${jti.slice(6)}`, Reason: 'Mistyped' };
+  await tab.press('Revoke token');
+  await tab.submit(mistyped);
+  await tab.sees('This revocation matches nothing', tab.dialog);
+  await tab.press('Done');
   await tab.press('Explain token');
   await tab.submit({ Token: token });
   await tab.sees(`Token ${jti} was revoked.`, tab.dialog);

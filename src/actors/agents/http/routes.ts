@@ -5,6 +5,7 @@ import { BY_KEY, paging } from '#http/routes/paging.js';
 import { asAdmin, defineRoute } from '#http/routes/route.js';
 import type { Info } from '#http/schema/info.js';
 import { fields, listOf, name, opaque } from '#http/schema/schema.js';
+import { describe } from '#runtime/failure.js';
 import { withKillReason } from '../../catalog/kill-reasons.js';
 import { decisionProblems } from '../../decisions/problems.js';
 import { type Claims, userOf, words } from '../claims.js';
@@ -15,11 +16,13 @@ import {
   explanation,
   guardTag,
   guardVersion,
+  newRevocation,
   revocation,
   type tokenDetails,
   tokenResponse,
 } from '../schemas.js';
 import { PRESENTED_LENGTH_MAX } from './oauth-routes.js';
+import { isUnknownToken } from './unknown-token.js';
 
 const issueCredential = defineRoute({
   operationId: 'issueAgentCredential',
@@ -81,11 +84,18 @@ const revokeToken = defineRoute({
   repeat: 'safe',
   pathParameters: fields({ jti: revocation.schema.jti }),
   body: { struct: fields({ reason: revocation.schema.reason }), example: { reason: 'Leaked.' } },
-  answers: [{ status: 200, description: 'The revocation.', body: revocation }],
-  handle: async (call, { ask }) => ({
-    status: 200,
-    info: await ask(agents).revoke({ ...call.path, ...call.body, ...asAdmin(call) }),
-  }),
+  answers: [{ status: 200, description: 'The revocation.', body: newRevocation }],
+  handle: async (call, context) => {
+    const { ask, log } = context;
+    const { jti } = call.path;
+    // The revocation is stored in any case, because a restore can lose a valid token's record.
+    const revoked = await ask(agents).revoke({ jti, ...call.body, ...asAdmin(call) });
+    const isUnknown = await isUnknownToken(context, jti).catch((error: unknown) => {
+      log.warn({ jti, error: describe(error) }, 'Failed to look up a revoked token.');
+    });
+    const unmatched = isUnknown ? `The audit log has no token with the ID ${jti}.` : undefined;
+    return { status: 200, info: { ...revoked, unmatched } };
+  },
 });
 
 const revocationPages = paging('Revocations', BY_KEY);

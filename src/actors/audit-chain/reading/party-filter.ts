@@ -59,6 +59,7 @@ const TARGET_FIELDS = [
   'name',
   'mandate',
   'key',
+  'jti',
 ];
 const MEMBERS_CHANGED = 'directory-group.members-changed';
 

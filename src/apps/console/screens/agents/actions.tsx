@@ -1,10 +1,12 @@
+import type { ResponseOf } from '#client/api/operations.js';
 import { api } from '../../api/client.js';
 import { type Action, type Field, REASON } from '../../components/action.js';
+import { Notice } from '../../components/layout.js';
 
 const TOKEN_ID: Field = { name: 'jti', label: 'Token ID', hint: 'Begins with agt_.' };
 
 /** Returns the action that revokes an agent token. Without `id`, its dialog asks for one. */
-export function revokeToken(id?: string): Action {
+export function revokeToken(id?: string): Action<ResponseOf<'PUT /api/v1/revocations/{jti}'>> {
   return {
     title: 'Revoke an agent token',
     verb: 'Revoke token',
@@ -15,5 +17,14 @@ export function revokeToken(id?: string): Action {
     request: ({ jti = id ?? '', reason = '' }) =>
       api('PUT /api/v1/revocations/{jti}', { path: { jti }, body: { reason } }),
     done: 'Revoked the token',
+    headline: ({ unmatched }, message) =>
+      unmatched === undefined ? (
+        <Notice tone="ok" title={message} />
+      ) : (
+        <Notice tone="warning" title="This revocation matches nothing">
+          {unmatched} The revocation is saved, but probably stops nothing. Check the ID with Explain
+          token.
+        </Notice>
+      ),
   };
 }
