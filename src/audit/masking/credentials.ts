@@ -5,6 +5,7 @@
 import { isNamed, type OwnFormat, patternsOf } from './own-formats.js';
 import { allMatches } from './patterns.js';
 import { alternativesOf, CREDENTIAL_FORMS } from './secret-forms.js';
+import { isWebToken, variablesIn } from './secret-variables.js';
 
 export interface Credential {
   /** Such as `GitHub token`. */
@@ -17,6 +18,8 @@ export interface Credential {
 export interface LocatedCredential extends Credential, Run {
   /** Only its surroundings revealed it, but it is so random that any other occurrence is it too. */
   readonly needsContext?: boolean;
+  /** Only the name of its variable revealed it. */
+  readonly isVariable?: boolean;
 }
 
 interface Run {
@@ -65,36 +68,6 @@ const PASSWORD_PLACEHOLDER = /^[$%*]|^__.*__$|p(?:a|%40|4)ss|pwd|secret|token|ch
 /** Passwords are shorter than tokens, and people choose some of them. */
 const PASSWORD_CHANGES_MIN = 3;
 
-/**
- * The end of a secret's name and its value, as `.env`, `printenv`, Compose and JSON show them. Only
- * names in capitals count, because other names are mostly those of fields in programs.
- */
-const SECRET_VARIABLE = new RegExp(
-  /(PASSWORD|PASSWD|_PASS|SECRET|TOKEN|_KEY(?:_BASE)?|APIKEY)(?:=|: |\\*": ?)(?:\\*["'])?/.source +
-    /((?:base64:)?[\w.+/=~!@#%^&*$-]{12,4096})/.source,
-  'g',
-);
-/**
- * What can follow a whole value. It is no part of the pattern above, whose failure would search a
- * long value again from each name within it.
- */
-const VALUE_END = /^[\s"'`\\,;]?$/;
-/** A finding's kind has at most 64 characters. */
-const NAME_START = /[A-Z0-9_]{0,40}$/;
-/** Many other keys name something, as a cache key or a partition key does. */
-const SECRET_KEY_NAME =
-  /(?:ACCESS|ADMIN|API|APP|AUTH|ENCRYPTION|MASTER|PRIVATE|ROLE|SECRET|SERVICE|SIGNING)_KEY/;
-/** Values that browsers get, that tests make up, or that only continue a request. */
-const OPEN_NAME = new RegExp(
-  '(?:^|_)(?:ANON|CONTINUATION|CSRF|EXAMPLE|FAKE|FIREBASE_API|IDEMPOTENCY|MAPS|MOCK|NEXT_TOKEN|' +
-    'PAGE|PUBLIC|PUBLISHABLE|REACT_APP|TEST|VITE|XSRF)(?:_|$)',
-);
-/** Paths, publishable keys, addresses of contracts, and AWS key IDs. */
-const OPEN_VALUE = /^[.~]*\/[a-z]+\/|^pk[_.]|^0x[\da-fA-F]{40}$|^A[KS]IA[A-Z0-9]{16}$/;
-/** Longer values are mostly encrypted, as in a sealed secret, unless they are JSON web tokens. */
-const VARIABLE_LENGTH_MAX = 256;
-const WEB_TOKEN = /^eyJ[\w-]+\.[\w-]+\.[\w-]+$/;
-
 const KEY_MARKER = ' PRIVATE KEY';
 const KEY_HEADER = /^-----BEGIN (?:RSA |DSA |EC |OPENSSH |PGP )?PRIVATE KEY(?: BLOCK)?-----/;
 /** A prefix of `grep` can end with a further dash. */
@@ -117,8 +90,15 @@ const PLACEHOLDER =
  */
 const SHORT_PLACEHOLDER = /[Ff]ake|FAKE|[Yy]our|YOUR|xxxx|XXXX/;
 /** Examples in vendors' documentation that look random. */
-const DOCUMENTED =
-  /16C7e42F292c6912E7710c838347Ae178B4a|1B4a2e77838347a7E420ce178F2E7c69|Eby8vdM02xNOcqFlqUw/;
+const DOCUMENTED = new RegExp(
+  [
+    '16C7e42F292c6912E7710c838347Ae178B4a',
+    '1B4a2e77838347a7E420ce178F2E7c69',
+    'Eby8vdM02xNOcqFlqUw',
+    'SflKxwRJSMeKKF2QT4fw',
+    'ac0974bec39a17e36ba4',
+  ].join('|'),
+);
 /** Random text changes between digits, capitals and small letters at least this often. */
 const CLASS_CHANGES_MIN = 6;
 const CLASS_CHANGE = /\d(?=[A-Za-z])|[a-z](?=[A-Z\d])|[A-Z](?=[a-z\d])/g;
@@ -263,28 +243,13 @@ function* secretVariablesIn(
   decodes: boolean,
   formats: readonly OwnFormat[],
 ): Generator<LocatedCredential> {
-  const variables = allMatches(text, SECRET_VARIABLE);
-  for (const { index, 0: match, 1: ending = '', 2: value = '' } of variables) {
-    const end = index + match.length;
-    if (!VALUE_END.test(text.charAt(end)) || !isSecretValue(value)) continue;
-    const [nameStart = ''] = NAME_START.exec(textBefore(text, index, CONTEXT_LENGTH)) ?? [];
-    const name = nameStart + ending;
-    if (!isSecretName(name)) continue;
-    // A value that its form reveals keeps that kind, and is one finding.
-    if (!credentialsByFormIn(nameStart + match, decodes, formats).next().done) continue;
-    yield { kind: `value of ${name}`, value, start: end - value.length, end, needsContext: true };
+  for (const { name, nameStart, value, start, end } of variablesIn(text)) {
+    // Only a JSON web token's signature is random, and the rest may contain any word by chance.
+    if (!looksRandom(isWebToken(value) ? value.slice(value.lastIndexOf('.')) : value)) continue;
+    // A token of a known form has been found already, with a kind that names its issuer.
+    if (!credentialsByFormIn(text.slice(nameStart, end), decodes, formats).next().done) continue;
+    yield { kind: `${name} value`, value, start, end, needsContext: true, isVariable: true };
   }
-}
-
-function isSecretName(name: string): boolean {
-  return !OPEN_NAME.test(name) && (!name.endsWith('_KEY') || SECRET_KEY_NAME.test(name));
-}
-
-/** A name in a program changes its letter case often too, but has no digit or a telling word. */
-function isSecretValue(value: string): boolean {
-  if (WEB_TOKEN.test(value)) return looksRandom(value.slice(value.lastIndexOf('.')));
-  if (value.length > VARIABLE_LENGTH_MAX || OPEN_VALUE.test(value)) return false;
-  return /\d/.test(value) && !PASSWORD_PLACEHOLDER.test(value) && looksRandom(value);
 }
 
 /** The next run of at least `RUN_LENGTH_MIN` of the characters that tokens consist of. */

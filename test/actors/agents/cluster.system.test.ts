@@ -1,12 +1,14 @@
 /** Agent identity on two real replicas, across an outage and an import. */
 
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import t from 'tap';
 import { runHaloServer } from '#apps/server/commands/program.js';
 import { seedSessions } from '#load/data/sessions.js';
 import { claimsOf, delegationForm, exchangeForm, TOOLS } from '../../fixtures/agents/issuer.js';
 import { agentSite, authenticated, exchanged, postForm } from '../../fixtures/agents/site.js';
 import { matches } from '../../fixtures/match.js';
+import { holdDrains } from '../../fixtures/postgres/drain-lock.js';
 import { startHaloCluster } from '../../fixtures/programs/halo-cluster.js';
 import { afterOutage, HaloServer } from '../../fixtures/programs/halo-server.js';
 import { runInProcess } from '../../fixtures/programs/run-in-process.js';
@@ -36,6 +38,18 @@ t.test('of 100 concurrent exchanges on two replicas, one succeeds', async (t) =>
   );
   const outcomes = responses.map(({ status, json }) => (status === 200 ? 'issued' : json.code));
   t.strictSame(outcomes.sort(), [...Array(99).fill('exchange_rejected'), 'issued']);
+});
+
+t.test('a token whose record waits to be chained is not called unknown', async (t) => {
+  const release = await holdDrains(t, halo.database.ownerUrl);
+  const { jti } = claimsOf(await rootToken('workload'));
+  // The server does not look for a younger token.
+  await sleep(10_000);
+  const warningFor = async (id: string) =>
+    (await two.admin('PUT', `/api/v1/revocations/${id}`, REASON)).json.unmatched;
+  t.equal(await warningFor(jti), undefined);
+  t.match(await warningFor(`agt_00${jti.slice(6)}`), /no token with the ID/);
+  await release();
 });
 
 type RootKind = 'workload' | 'device' | 'session';

@@ -32,7 +32,7 @@ t.test('an administrator explains and revokes a token', async (t) => {
   const mistyped = { 'Token ID': `agt_00${jti.slice(6)}`, Reason: 'Mistyped' };
   await tab.press('Revoke token');
   await tab.submit(mistyped);
-  await tab.sees('This revocation matches nothing', tab.dialog);
+  await tab.sees('Halos does not know this token', tab.dialog);
   await tab.press('Done');
   await tab.press('Explain token');
   await tab.submit({ Token: token });

@@ -190,7 +190,7 @@ t.test('each form is replaced whole, and overlapping ones share a placeholder', 
     [`aws_secret_access_key = ${awsSecret}\nnext`, 'AWS secret key', awsSecret],
     [`secretAccessKey: ${base64(awsSecret)}`, 'AWS secret key', base64(awsSecret)],
     [`PW=${PASSWORD}\nURL=postgres://app:${PASSWORD}@db.acme.io/a`, 'URL password', PASSWORD],
-    [`DB_PASSWORD="${PASSWORD}"\nmysql -p${PASSWORD}`, 'value of DB_PASSWORD', PASSWORD],
+    [`DB_PASSWORD="${PASSWORD}"\nmysql -p${PASSWORD}`, 'DB_PASSWORD value', PASSWORD],
   ] as const) {
     const hidden = hiddenText(text);
     t.equal(hidden, text.replaceAll(secret, placeholderOf(kind, TAG)));
@@ -247,6 +247,13 @@ t.test('a secret that the model’s own output repeats is not called hidden', as
 t.test('a password that is also an ordinary word is replaced only in its URL', async (t) => {
   const text = (password: string) => `postgres://app:${password}@db.acme.io in /srv/AcmeShop2`;
   t.equal(hiddenText(text('AcmeShop2')), text(placeholderOf('URL password', TAG)));
+});
+
+t.test('a file of many variables does not let a later password through', async (t) => {
+  const lines = Array.from({ length: 40 }, (_, at) => `SECRET=7${randomText(`${at}`, 40)}`);
+  const turns = [lines.join('\n'), `mysql://app:${PASSWORD}@db.acme.io`, `mysql -p${PASSWORD}`];
+  const { bytes } = hide({ messages: turns.map((content) => ({ role: 'user', content })) });
+  t.notOk(bytes.includes(PASSWORD));
 });
 
 t.test('a long list is replaced whole, and grows little', async (t) => {

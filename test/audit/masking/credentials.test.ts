@@ -129,21 +129,31 @@ t.test('a random value in a secret’s variable is a finding that names the vari
     JSON.stringify({ Env: ['PORT=80', `DB_PASSWORD=${password}`] }),
     JSON.stringify(JSON.stringify({ DB_PASSWORD: password }, null, 2)),
     JSON.stringify({ DB_PASSWORD: password }),
+    `{'DB_PASSWORD': '${password}'}`,
+    `DB_PASSWORD = '${password}'`,
+    `      DB_PASSWORD:      ${password}\n`,
+    `[PORT=80 DB_PASSWORD=${password}]`,
+    `DB_PASSWORD=${password}\0PORT=80`,
+    `Set DB_PASSWORD=${password}. Then start it.`,
     JSON.stringify(`PORT=80\nDB_PASSWORD=${password}\n`),
     `.env: ${base64(`PORT=80\nDB_PASSWORD=${password}\n`)}`,
   ]) {
-    t.strictSame(find(text), [{ kind: 'value of DB_PASSWORD', value: password }], text);
+    t.strictSame(find(text), [{ kind: 'DB_PASSWORD value', value: password }], text);
   }
   for (const [name, value] of [
     ['SESSION_SECRET', hash('sha256', 'session')],
+    ['API_TOKEN', 'qua7xeb2roi9kyl4zun'],
     ['PGPASSWORD', `4${random(15)}`],
     ['GEMINI_API_KEY', `AIza7${random(34)}`],
     ['SUPABASE_SERVICE_ROLE_KEY', `eyJ${random(30)}.eyJ${random(400)}.${random(43)}`],
     ['APP_KEY', `base64:7${random(42)}=`],
     ['SECRET_KEY_BASE', hash('sha512', 'base')],
   ] as const) {
-    t.strictSame(find(`${name}=${value}`), [{ kind: `value of ${name}`, value }], name);
+    t.strictSame(find(`${name}=${value}`), [{ kind: `${name} value`, value }], name);
   }
+  const punctuated = `7${random(14)};(a),${random(6)}`;
+  t.equal(find(`SECRET_KEY='${punctuated}'`)[0]?.value, punctuated, 'a quoted value is whole');
+  t.strictSame(find(`SECRET_KEY=${punctuated}`), [], 'a part does not pass for the secret');
   const [{ kind = '' } = {}] = find(`${'A'.repeat(99)}_KEY_BASE=${password}`);
   t.match(kind, /^[\w ]{1,64}$/, 'a long name fits a report');
 });
@@ -155,6 +165,13 @@ t.test('other variables, references and simple passwords are not findings', asyn
       (name) => `${name}=${value}`,
     ),
     `DB_PASSWORD_FILE=${value}`,
+    `CLAUDE_CODE_MESSAGING_TOKEN=${value}`,
+    'SIGNING_KEY: Ed25519PrivateKey = load()',
+    'ERR_INVALID_TOKEN: "E401InvalidAuthHeaderValue"',
+    `API_KEY = a1.b7.c4.d9.e2`,
+    ...['op://k8s/x7a9k2m4/db', '{{k8s_db2_v1a4}}', `ENC[AES256_GCM,data:${value}]`].map(
+      (one) => `DB_PASSWORD="${one}"`,
+    ),
     ...[
       'postgres',
       'Summer2026!!',
@@ -162,6 +179,12 @@ t.test('other variables, references and simple passwords are not findings', asyn
       'vault:prod/db2Admin9Login#v4',
       'process.env.oauth2AccessToken',
       'readFromVaultOrFail',
+      's3Config.awsAccessKeyId,',
+      'Secp256k1PrivateKey',
+      'a1b2c3d4e5f6',
+      'eyJhbGciOiJIUzI1NiIsInR5cCI6IkpXVCJ9...',
+      'wildcard-tls-5g7h9k2m4t',
+      './shop-4f7a2c9e1b3d.json',
       'sha256Base64Of(login)',
       '/run/k8s/volumes/a1b2c3d4/db',
       `pk_live_${value}`,

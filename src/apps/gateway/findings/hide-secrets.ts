@@ -26,7 +26,7 @@ const TEXT_LENGTH_MAX = 8 * 1024 * 1024;
 const EXPLAINED_MAX = 10;
 /**
  * The most passwords that are also hidden where they recur. Each costs a search of every later
- * text.
+ * text. Variables have as many places of their own, because one file can have dozens.
  */
 const PASSWORDS_MAX = 32;
 /** The length of the suffix by which a secret is searched for, because private keys begin alike. */
@@ -62,6 +62,7 @@ export function hideSecrets(
   const edits: StringEdit[] = [];
   const occurrences = new Map<string, Occurrence>();
   const passwords = new Map<string, LocatedCredential>();
+  const variables = new Map<string, LocatedCredential>();
   let scanned = 0;
   let skipped = 0;
   const conversation = turnsOf(body, true).flatMap(({ inputs }) => inputs);
@@ -75,10 +76,12 @@ export function hideSecrets(
         const written = text.slice(one.start, one.end);
         occurrences.set(one.value, { written, source: input.source, ...one });
       }
-      if (one.needsContext && passwords.size < PASSWORDS_MAX) passwords.set(one.value, one);
+      const recurring = one.isVariable ? variables : passwords;
+      if (one.needsContext && recurring.size < PASSWORDS_MAX) recurring.set(one.value, one);
     }
     if (input.isUnchanged) continue;
     for (const password of passwords.values()) addOccurrences(text, password, found);
+    for (const variable of variables.values()) addOccurrences(text, variable, found);
     if (found.length > 0) edits.push({ replacements: replacementsOf(found, tag), ...input });
   }
   const bytes = edits.length === 0 ? body.bytes : withEditedStrings(body, edits);

@@ -21,9 +21,9 @@ export function revokeToken(id?: string): Action<ResponseOf<'PUT /api/v1/revocat
       unmatched === undefined ? (
         <Notice tone="ok" title={message} />
       ) : (
-        <Notice tone="warning" title="This revocation matches nothing">
-          {unmatched} The revocation is saved, but probably stops nothing. Check the ID with Explain
-          token.
+        <Notice tone="warning" title="Halos does not know this token">
+          {unmatched} The revocation is stored, but probably stops nothing. Check the ID with
+          Explain token.
         </Notice>
       ),
   };
