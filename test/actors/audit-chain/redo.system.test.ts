@@ -3,6 +3,7 @@ import { appendFileSync, cpSync, mkdirSync, readFileSync, rmSync, writeFileSync 
 import { join } from 'node:path';
 import t from 'tap';
 import { runHalo } from '#apps/halo/program.js';
+import { TcpProxy, targetOf } from '../../fixtures/http/tcp-proxy.js';
 import { containing, matches } from '../../fixtures/match.js';
 import {
   eventually,
@@ -228,4 +229,24 @@ t.test('redo completes although it kills the holder of its own token', async (t)
   const both = await redo(['di'], ['user.deprovisioned', { user: 'di' }], kill('di'));
   matches(t, both, { out: /kill user\/di: .*redo with another token\ndeprovision di: done/ });
   t.equal(await codeOf('di'), 'token_holder_deprovisioned');
+});
+
+t.test('redo warns if its checkpoint gets no response, and still repeats a kill', async (t) => {
+  const installation = newInstallation();
+  const { directory, tokenFile } = installation;
+  const server = await HaloServer.start(installation, ['--data-dir', join(directory, 'data')]);
+  t.teardown(() => server.stop('SIGKILL'));
+  const proxy = await TcpProxy.start(targetOf(server.url));
+  t.teardown(() => proxy.stop());
+  proxy.watch((chunk) => (chunk.includes('POST /api/v1/audit/checkpoint') ? 'cut' : 'pass'));
+  const file = join(directory, 'evidence.jsonl');
+  const ref = 'ev_00000000-0000-7000-8000-000000000001';
+  const data = { reason: 'r', target: { kind: 'agent', id: 'rogue' } };
+  writeFileSync(file, JSON.stringify({ ref, kind: 'kill-list.killed', data }));
+  const options = ['--accept-lost-changes', '--url', proxy.url, '--token-file', tokenFile];
+  matches(t, await runInProcess(runHalo, ['audit', 'redo', file, ...options]), {
+    exitCode: 0,
+    out: /kill agent\/rogue: done/,
+    err: /run `halo audit checkpoint` later/,
+  });
 });
