@@ -97,6 +97,8 @@ const DOCUMENTED = new RegExp(
     'Eby8vdM02xNOcqFlqUw',
     'SflKxwRJSMeKKF2QT4fw',
     'ac0974bec39a17e36ba4',
+    '09d25e094faa6ca2',
+    '550e8400-e29b-41d4',
   ].join('|'),
 );
 /** Random text changes between digits, capitals and small letters at least this often. */

@@ -4,6 +4,7 @@
  * programs. A value that is taken for a secret is hidden from the model, so references to secrets
  * and names from programs must not count.
  */
+import { stripVTControlCharacters } from 'node:util';
 import { allMatches } from './patterns.js';
 
 export interface Variable {
@@ -17,19 +18,20 @@ export interface Variable {
 const NAME_END = /(PASSWORD|PASSWD|_PASS|_PWD|SECRET|TOKEN|_KEY(?:_BASE)?|APIKEY)/;
 /** Spaces around `=` occur in programs, in which only a quoted value is not an expression. */
 const SEPARATOR = /(?:=| = (?=\\*["'])|: {1,64}|\\*["']: ?)/;
-/** Any printable character but a space, a quote or a backslash. */
+/** Any printable character but a space, a quote, a backtick or a backslash. */
 const QUOTED_VALUE = /\\*(["'])([!#-&(-[\]-_a-~]{12,4096})/;
-const BARE_VALUE = /((?:base64:)?[\w.+/=~!@#%^&*$?-]{12,4096})/;
+/** It ends before a shell's `&&`, and before the next parameter of a query. */
+const BARE_VALUE = /((?:base64:)?(?:[\w.+/=~!@#%^*$?-]|&(?!&|\w{1,32}=)){12,4096})/;
 /**
- * What follows a value is tested afterward. As part of this pattern, its failure would search a
- * long value again from each name within it.
+ * This pattern leaves out what must follow a value. A match then consumes every long value, which
+ * would otherwise be searched again from each name within it.
  */
 const VARIABLE = new RegExp(
   `${NAME_END.source}${SEPARATOR.source}(?:${QUOTED_VALUE.source}|${BARE_VALUE.source})`,
   'g',
 );
 /** Punctuation ends a bare value only if nothing that could be the rest of it follows. */
-const BARE_VALUE_END = /^(?:[,;)\]]*(?:[\p{Cc}\s"'`\\]|$)|<\/)/u;
+const BARE_VALUE_END = /^(?:[,;)\]]*(?:[\p{Cc}\s]|\\+[nrtu"']|["'`](?!\w)|$)|<\/|&)/u;
 const END_LENGTH_MAX = 8;
 
 /** Leaves room for the rest of a finding's kind, which has at most 64 characters. */
@@ -42,19 +44,25 @@ const SECRET_KEY_NAME =
 const PUBLIC_NAME =
   /(?:^|_)(?:ANON|EXAMPLE|FAKE|FIREBASE_API|MAPS|MOCK|PUBLIC|PUBLISHABLE|REACT_APP|TEST|VITE)_/;
 /** Tokens that only continue a request, or connect two programs on one machine. */
-const PASSING_NAME =
+const TRANSIENT_NAME =
   /(?:^|_)(?:ACTIVATION|CONTINUATION|CSRF|IDEMPOTENCY|IPC_AUTH|MESSAGING|NEXT|PAGE|XSRF)_TOKEN$/;
 
 const NOT_SECRET = new RegExp(
   [
-    // Variables, templates and shortened examples.
-    /^[$<]|\$[({]|\{\{|^%\w+%$|\.\.\./,
-    // Addresses, references to a vault, and values that SOPS has encrypted.
-    /^(?!base64:)[a-z][a-z\d+]+:|^ENC\[/,
-    // Paths, and the generated names of Kubernetes objects.
-    /^[.~]+\/|^\/(?:[a-z]+|Users)\/|\.(?:json|key|pem)$|^(?:[a-z]{2,}-){2,}[a-z\d]{1,10}$/,
-    // Publishable keys, addresses of contracts, and the IDs of AWS and OpenPGP keys.
-    /^pk[_.]|^0x[\da-fA-F]{40}$|^A[KS]IA[A-Z\d]{16}$|^[\dA-F]{16}$/,
+    // Variables, templates, and values that are shortened, masked or already hidden.
+    /^[$<]|\$[({]|\{\{|^%\w+%$|\.\.\.|\*\*\*|halos_hidden_/,
+    // The settings of a program.
+    /^(?:config|env|process|self|settings|this)\./,
+    // Addresses, references to a vault, and encrypted values.
+    /^(?!base64:)[a-z][a-z\d+]+:|^rds!|^ENC[([]|^\{cipher\}/,
+    // Paths.
+    /^[.~]+\/|^\/[a-z]+\/|^\/?[A-Za-z][a-z]{2,}\/[\w.-]+\/|\.(?:json|key|pem)$/,
+    // The generated names of Kubernetes objects.
+    /^[a-z]+-(?:[a-z\d]+-)*[a-z\d]{10}$/,
+    // Publishable keys, addresses of contracts, and AWS key IDs.
+    /^pk[_.]|^0x[\da-fA-F]{40}$|^A[KS]IA[A-Z\d]{16}$/,
+    // The IDs and fingerprints of OpenPGP keys.
+    /^(?:0x)?[\dA-F]{16}(?:[\dA-F]{24})?$/,
     // The sequences that people and models make up.
     /[aA]1[bB]2[cC]3|1[aA]2[bB]3[cC]|[aA][bB][cC]123/,
   ]
@@ -82,7 +90,7 @@ export function* variablesIn(text: string): Generator<Variable> {
     // A sentence can end right after a bare value.
     const value = quoted ?? bare.replace(/(?<!\.)\.$/, '');
     const before = text.slice(Math.max(0, index - NAME_START_LENGTH_MAX), index);
-    const name = (NAME_START.exec(before)?.[0] ?? '') + nameEnd;
+    const name = (NAME_START.exec(stripVTControlCharacters(before))?.[0] ?? '') + nameEnd;
     if (!isSecretName(name) || !mayBeSecret(value)) continue;
     const nameStart = index + nameEnd.length - name.length;
     yield { name, nameStart, value, start, end: start + value.length };
@@ -94,7 +102,7 @@ export function isWebToken(value: string): boolean {
 }
 
 function isSecretName(name: string): boolean {
-  if (PUBLIC_NAME.test(name) || PASSING_NAME.test(name)) return false;
+  if (PUBLIC_NAME.test(name) || TRANSIENT_NAME.test(name)) return false;
   return !name.endsWith('_KEY') || SECRET_KEY_NAME.test(name);
 }
 
@@ -104,7 +112,7 @@ function mayBeSecret(value: string): boolean {
   return !NOT_SECRET.test(value) && !isIdentifier(value);
 }
 
-/** Random text in small letters alone would often pass for words, so it is never an identifier. */
+/** Random text in lowercase letters would often pass for words, so it is never an identifier. */
 function isIdentifier(value: string): boolean {
   if (!/^[\w.]+$/.test(value) || !/[A-Z.]/.test(value)) return false;
   const words = allMatches(value, WORD).filter(([word]) => VOWEL.test(word));

@@ -131,6 +131,9 @@ t.test('a random value in a secret’s variable is a finding that names the vari
     JSON.stringify({ DB_PASSWORD: password }),
     `{'DB_PASSWORD': '${password}'}`,
     `DB_PASSWORD = '${password}'`,
+    `/login?CSRF_TOKEN=x1&DB_PASSWORD=${password}&q=example`,
+    `DB_PASSWORD=${password}&&./run`,
+    `\u001b[m\u001b[KDB_PASSWORD=${password}`,
     `      DB_PASSWORD:      ${password}\n`,
     `[PORT=80 DB_PASSWORD=${password}]`,
     `DB_PASSWORD=${password}\0PORT=80`,
@@ -153,7 +156,9 @@ t.test('a random value in a secret’s variable is a finding that names the vari
   }
   const punctuated = `7${random(14)};(a),${random(6)}`;
   t.equal(find(`SECRET_KEY='${punctuated}'`)[0]?.value, punctuated, 'a quoted value is whole');
-  t.strictSame(find(`SECRET_KEY=${punctuated}`), [], 'a part does not pass for the secret');
+  for (const whole of [punctuated, `${password}\\Zq81x`, `${password}'Zq81x`]) {
+    t.strictSame(find(`SECRET_KEY=${whole}`), [], 'a part does not pass for the secret');
+  }
   const [{ kind = '' } = {}] = find(`${'A'.repeat(99)}_KEY_BASE=${password}`);
   t.match(kind, /^[\w ]{1,64}$/, 'a long name fits a report');
 });
@@ -182,6 +187,10 @@ t.test('other variables, references and simple passwords are not findings', asyn
       's3Config.awsAccessKeyId,',
       'Secp256k1PrivateKey',
       'a1b2c3d4e5f6',
+      'process.env.R2_S3_K8S_E2E_TOKEN,',
+      'projects/482910/secrets/k8s-e2e-db2a/versions/1',
+      '0x4AEE18F83AFDEB23',
+      '"[halos_hidden_1a7b3c9d]"',
       'eyJhbGciOiJIUzI1NiIsInR5cCI6IkpXVCJ9...',
       'wildcard-tls-5g7h9k2m4t',
       './shop-4f7a2c9e1b3d.json',

@@ -9,11 +9,12 @@ const DISORDER_MS = 10_000;
 /** A token's ID and its record have the time of the same write. */
 const TOLERANCE_MS = 1_000;
 
-/** Whether the whole log was searched at the time that the ID contains, and lacks the token. */
+/** True only if the log is complete around the ID's timestamp, and has no record of the token. */
 export async function isUnknownToken(context: LogContext, jti: string): Promise<boolean> {
   const issuedAtMs = uuidV7TimeMs(jti.slice('agt_'.length));
   const ageMs = context.clock.wallMs() - issuedAtMs;
   if (Math.abs(ageMs) < DISORDER_MS) return false;
+  // No token has a timestamp in the future.
   if (ageMs < 0) return true;
   if (!(await isChainedUpTo(context, issuedAtMs))) return false;
   const {

@@ -26,7 +26,7 @@ const TEXT_LENGTH_MAX = 8 * 1024 * 1024;
 const EXPLAINED_MAX = 10;
 /**
  * The most passwords that are also hidden where they recur. Each costs a search of every later
- * text. Variables have as many places of their own, because one file can have dozens.
+ * text. Secret variables have a separate limit of this size, because one file can have dozens.
  */
 const PASSWORDS_MAX = 32;
 /** The length of the suffix by which a secret is searched for, because private keys begin alike. */
