@@ -286,14 +286,6 @@ async function leaveHalos(desk: Desk): Promise<object> {
     // Its built-in provider, because it offers fewer tools to any other.
     setup.edit(client.settingsFile, (text) => `openai_base_url = "${url}/v1"\n${text}`);
   }
-  if (desk.edition.title === 'opencode-2') {
-    // Its running service does not get the variables below.
-    const provider = { anthropic: { options: { baseURL: `${url}/v1`, apiKey: 'own' } } };
-    const model = `anthropic/${PRODUCTS.opencode.defaultModel}`;
-    setup.edit('.config/opencode/opencode.json', (text) =>
-      JSON.stringify({ ...JSON.parse(text), provider, model }),
-    );
-  }
   return {
     CODEX_API_KEY: 'own',
     ANTHROPIC_BASE_URL: name === 'opencode' ? `${url}/v1` : url,
@@ -304,9 +296,22 @@ async function leaveHalos(desk: Desk): Promise<object> {
   };
 }
 
+/**
+ * OpenCode 2's running service does not get the variables of `leaveHalos`, so its provider is in
+ * its settings. It reloads them in the background, and a run right after an edit can miss it.
+ */
+function addOwnProvider({ setup }: Desk): void {
+  const options = { baseURL: `${setup.provider.url}/v1`, apiKey: 'own' };
+  const model = `anthropic/${PRODUCTS.opencode.defaultModel}`;
+  setup.edit('.config/opencode/opencode.json', (text) =>
+    JSON.stringify({ ...JSON.parse(text), provider: { anthropic: { options } }, model }),
+  );
+}
+
 /** A tool may be missing on either side only if `halod setup` has named it. */
 async function testUndo(t: Test, desk: Desk): Promise<void> {
   const { setup, client } = desk;
+  if (desk.edition.title === 'opencode-2') addOwnProvider(desk);
   const withHalos = await offeredTools(desk);
   const variables = await leaveHalos(desk);
   await eventually(async () => (await setup.spent()) > 0, WITHIN_MS, 'the charge');
