@@ -89,8 +89,7 @@ const WRITES: Writes<typeof budgets, Draft, KnownBudgets> = {
   noteAmountPeriods: {
     rows: (teams, known) => [AMOUNT_PERIODS, ...teams.flatMap((team) => subjectRow(team, known))],
     decide: ({ writer, loadedAtMs }, teams) => {
-      endHidingOverrides(writer, teams, loadedAtMs);
-      writer.noteAmountPeriods();
+      if (endHidingOverrides(writer, teams, loadedAtMs)) writer.noteAmountPeriods();
     },
   },
   setLimit: { rows: subjectRow, decide: withWriter(setLimit) },
@@ -117,6 +116,8 @@ export function budgetsActor(environment: SettingsEnvironment): ActorDefinition 
     return teamBudgets.known;
   };
   const hasBudgets = (): boolean => !settings.isAwaited && settings.of(budgetsFile).size > 0;
+  const unnotedAmounts = async () => (hasBudgets() ? amountPeriods.unnoted(known()) : null);
+  let unnoted: readonly BudgetSubject[] | null = null;
   return streamActor(
     budgets,
     environment,
@@ -152,6 +153,7 @@ export function budgetsActor(environment: SettingsEnvironment): ActorDefinition 
             ).length,
           unconvertedAmounts: (_, _none, { storeTimeMs }) =>
             amountPeriods.unconverted(known(), storeTimeMs),
+          unnotedAmounts,
           limitsOf: (_, request, { storeTimeMs }) => {
             const active = { teams: settings.of(teamsFile), budgets: known() };
             return effectiveLimitsOf(
@@ -186,12 +188,12 @@ export function budgetsActor(environment: SettingsEnvironment): ActorDefinition 
         background: async () => {
           if (!hasBudgets()) return;
           await firstPeriods.load();
-          await amountPeriods.compare(known());
+          unnoted = await unnotedAmounts();
         },
         due: () => [
           ...(firstPeriods.isMissing && hasBudgets() ? [NOTE_FIRST_PERIODS] : []),
-          ...(amountPeriods.isBehind && hasBudgets()
-            ? [{ kind: 'noteAmountPeriods', payload: amountPeriods.lowered } as const]
+          ...(unnoted !== null && hasBudgets()
+            ? [{ kind: 'noteAmountPeriods', payload: unnoted } as const]
             : []),
         ],
         problem: () => (settings.isAwaited ? 'is waiting for the policy' : undefined),

@@ -82,22 +82,21 @@ export function loweredTeams(body: string | undefined, known: KnownBudgets): Tea
 }
 
 export class AmountPeriods {
-  /** Whether the last `compare` found that the stored document lacks a change. */
-  isBehind = false;
-  /** The teams whose limits that change has lowered. */
-  lowered: readonly TeamInBudget[] = [];
   private compared: KnownBudgets | undefined;
 
   constructor(private readonly store: Pick<Store, 'documents'>) {}
 
-  /** Reads the document only until it agrees with this version of the budgets. */
-  async compare(known: KnownBudgets): Promise<void> {
-    if (known === this.compared) return;
+  /**
+   * Returns the teams whose limits these budgets lower, or null if their amounts are all noted. It
+   * reads the document only until that agrees with this version of the budgets.
+   */
+  async unnoted(known: KnownBudgets): Promise<TeamInBudget[] | null> {
+    if (known === this.compared) return null;
     const body = await this.read();
     // The time affects only what is noted about a change, and not whether there is one.
-    this.isBehind = notedAmounts(body, known, 0) !== (body ?? '[]');
-    this.lowered = this.isBehind ? loweredTeams(body, known) : [];
-    if (!this.isBehind) this.compared = known;
+    if (notedAmounts(body, known, 0) !== (body ?? '[]')) return loweredTeams(body, known);
+    this.compared = known;
+    return null;
   }
 
   async unconverted(known: KnownBudgets, nowMs: number): Promise<UnconvertedAmount[]> {

@@ -361,6 +361,8 @@ export const budgets = actor(
     countRaises: read<string, number>(),
     /** The amounts of `budgets.yaml` that a recent change of period left as they were. */
     unconvertedAmounts: read<void, readonly UnconvertedAmount[]>(),
+    /** The teams to pass to `noteAmountPeriods`, or null if the loaded amounts are all noted. */
+    unnotedAmounts: read<void, readonly BudgetSubject[] | null>(),
     history: read<ReadHistory, Info<typeof budgetHistory>>(),
     hold: write<CreateHold, HoldResult>(),
     /** Creates several holds, and returns their results in request order. */
@@ -382,7 +384,7 @@ export const budgets = actor(
      * Stores the period for which each amount was written (`amount-periods.ts`), and ends the
      * overrides that would hide these teams' lowered limits.
      */
-    noteAmountPeriods: write<readonly BudgetSubject[], void>(),
+    noteAmountPeriods: write<readonly BudgetSubject[], void>({ operator: true }),
     purge: write<PurgeCounters, PurgedCounters>(),
     setLimit: write<SetLimit, SubjectInfo>({ operator: true }),
     removeLimit: write<RemoveLimit, SubjectInfo>({ operator: true }),

@@ -58,3 +58,19 @@ onEachBackend(
     matches(t, removals, [{ data: { subject: 'higher' } }, { data: { subject: 'added' } }]);
   },
 );
+
+onEachBackend(
+  'a note that was prepared under an earlier policy overlooks no lowered limit',
+  { actors: ['budgets'], policy: policyWith(BEFORE) },
+  async (one, two, t) => {
+    await noted(one, 500);
+    await override(one, 'higher', 900);
+    await one.pass(1_000);
+
+    const edited = await two.another(policyWith(AFTER));
+    await edited.ask(budgets).noteAmountPeriods([{ budget: 'team', subject: 'lower' }]);
+    await noted(edited, 123);
+    const { limit } = await edited.ask(budgets).explain({ budget: 'team', subject: 'higher' });
+    t.equal(limit, 123);
+  },
+);

@@ -29,6 +29,7 @@ import {
   date,
   explainedSubject,
 } from '../schemas.js';
+import { budgetsFile } from '../settings.js';
 
 const pages = paging('Subjects', BY_KEY);
 const { budgets_awaited } = budgetProblems;
@@ -177,6 +178,15 @@ const limitBody = fields({
 
 type FindWriter = (ask: Ask, subject: string) => LimitWriter;
 
+/**
+ * Notes the amounts of `budgets.yaml` now, instead of in the background. Until they are noted, a
+ * crash or another edit would make a lowered limit look newer than an override that follows it.
+ */
+async function noteLoadedAmounts(ask: Ask): Promise<void> {
+  const lowered = await ask(budgets).unnotedAmounts();
+  if (lowered !== null) await ask(budgets).noteAmountPeriods(lowered);
+}
+
 const setBudgetLimit = (writerOf: FindWriter) =>
   defineRoute({
     operationId: 'setBudgetLimit',
@@ -199,8 +209,12 @@ const setBudgetLimit = (writerOf: FindWriter) =>
       },
     ],
     problems: [budgetProblems.budget_unknown, budgetProblems.limit_already_expired],
-    handle: async (call, { ask }) => {
+    handle: async (call, { ask, settings }) => {
       const set = { ...asAdmin(call), ...subjectIn(call.path), ...infoOf(limitBody)(call.body) };
+      if (settings.of(budgetsFile).get(set.budget)?.per === 'team') {
+        // A failure is ignored, because a limit must get through an overload that rejects reads.
+        await noteLoadedAmounts(ask).catch(() => undefined);
+      }
       return { status: 200, info: subjectInfo(await writerOf(ask, set.subject).setLimit(set)) };
     },
   });

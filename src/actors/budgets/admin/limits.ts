@@ -119,18 +119,22 @@ export function removeLimit(
 /**
  * Ends the overrides that are higher than a team's lowered limit, and older than it (`loadedAtMs`).
  * Another replica may have done so already, so it compares the amounts again under the lock.
+ * Returns false, and ends none, if a newer policy has lowered a team whose row is not `locked`.
  */
 export function endHidingOverrides(
   writer: BudgetWriter,
   locked: readonly BudgetSubject[],
   loadedAtMs: number,
-): void {
-  const names = new Set(locked.map(({ budget, subject }) => JSON.stringify([budget, subject])));
-  for (const team of loweredTeams(writer.unit.document(AMOUNT_PERIODS), writer.known)) {
-    if (!names.has(JSON.stringify([team.budget, team.subject]))) continue;
+): boolean {
+  const nameOf = ({ budget, subject }: BudgetSubject): string => JSON.stringify([budget, subject]);
+  const names = new Set(locked.map(nameOf));
+  const lowered = loweredTeams(writer.unit.document(AMOUNT_PERIODS), writer.known);
+  if (!lowered.every((team) => names.has(nameOf(team)))) return false;
+  for (const team of lowered) {
     const limit = writer.known.get(team.budget)?.teamLimits?.get(team.subject);
     removeLimit(writer, { ...team, by: SERVER, setUntilMs: loadedAtMs - 1 }, limit);
   }
+  return true;
 }
 
 /**

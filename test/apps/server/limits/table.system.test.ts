@@ -234,6 +234,32 @@ t.test('an awaited hand edit ends its override, also after a restart', async (t)
   t.strictSame(await states(), ['applied', 'applied']);
 });
 
+t.test('an override that follows a lowered limit survives an edit and a crash', async (t) => {
+  const site = await startSite(() => ['--policy-edits']);
+  const limitOf = async (team: string) => (await site.row(`team=${team}`, 'team')).limit;
+  const lowerRed = (from: string, to: string) => site.editBudgets((text) => text.replace(from, to));
+  // The end of red's override shows that the server has compared the file's amounts.
+  const compared = async (limit: number) => {
+    await eventually(async () => (await limitOf('red')) === limit, WITHIN_MS);
+    await site.override('team/limits/red', 9_000e6);
+  };
+  await site.apply(teamLimit('red', 7_000e6));
+  await site.override('team/limits/red', 9_000e6);
+
+  await site.apply(teamLimit('blue', 2_000e6));
+  await site.override('team/limits/blue', 6_000e6);
+  await site.apply(budget('laptop', { limit: 800 }));
+  lowerRed('$7000', '$4000');
+  await compared(4_000e6);
+  t.equal(await limitOf('blue'), 6_000e6, 'after an edit of another budget');
+
+  await site.apply(teamLimit('blue', 1_000e6));
+  await site.override('team/limits/blue', 6_000e6);
+  await site.restart(() => lowerRed('$4000', '$3000'));
+  await compared(3_000e6);
+  t.equal(await limitOf('blue'), 6_000e6, 'after a crash');
+});
+
 t.test('with a pull request, an override ends only when the change is loaded', async (t) => {
   // The pull request stays pending, because this forge is always unavailable.
   const forge = createServer((_, response) => response.writeHead(503).end());
