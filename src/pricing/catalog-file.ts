@@ -15,7 +15,7 @@ import { CATALOG_PACKAGE } from './catalog-providers.js';
 export const CATALOG_FILE = 'price-catalog.json';
 
 /** The bundled version of the package, and when it was published, because its data has no date. */
-export const BUNDLED_CATALOG = { version: '0.1.13', publishedAt: '2026-10-15T09:48:12Z' };
+export const BUNDLED_CATALOG = { version: '0.4.3', publishedAt: '2027-01-07T19:43:50Z' };
 const FORMAT = 1;
 /** The largest catalog file that a gateway reads. */
 const CATALOG_BYTES_MAX = 1024 * 1024;

@@ -15,6 +15,7 @@ export const OTHER_PROVIDERS = [
   'databricks',
   'deepseek',
   'doubleword',
+  'elevenlabs',
   'fireworks',
   'github-copilot',
   'groq',

@@ -8,7 +8,14 @@ import { fromJson } from '#runtime/json.js';
 import { decodeText } from '#runtime/text/decode-text.js';
 import { systemClock } from '#runtime/time/clock.js';
 
-/** The largest download. The publisher's file has less than 1 MiB. */
+/**
+ * The publisher's file, which users allow in firewalls and copy to mirrors. The library's own
+ * default is a relay on another host, which counts downloads.
+ */
+export const PUBLISHED_PRICES_URL =
+  'https://raw.githubusercontent.com/pydantic/genai-prices/main/prices/new_data/v2/data.json';
+
+/** The largest download. The publisher's file has about 1 MiB. */
 const MEBIBYTES_MAX = 16;
 const DOWNLOAD_MS = 30_000;
 

@@ -1,5 +1,6 @@
 /** Which prices an unattended download may change. */
 
+import { readFileSync } from 'node:fs';
 import t from 'tap';
 import { dependencyVersion } from '#command-line/program/version.js';
 import { type CatalogData, parseCatalogData } from '#pricing/catalog-data.js';
@@ -7,6 +8,7 @@ import { BUNDLED_CATALOG } from '#pricing/catalog-file.js';
 import { CATALOG_PACKAGE } from '#pricing/catalog-providers.js';
 import { type ReviewedPrices, reviewDownload } from '#pricing/download-review.js';
 import { movedPrices } from '#pricing/price-moves.js';
+import { PUBLISHED_PRICES_URL } from '#pricing/price-source.js';
 import { PriceCatalog } from '#pricing/published-prices.js';
 import { listedModel, priceData } from '../fixtures/gateway/price-data.js';
 import { matches } from '../fixtures/match.js';
@@ -26,6 +28,11 @@ const from = (day: string | undefined, input: number) => ({
 
 t.test('the bundled catalog’s date belongs to its version', async (t) => {
   t.equal(BUNDLED_CATALOG.version, dependencyVersion(CATALOG_PACKAGE), 'update BUNDLED_CATALOG');
+});
+
+t.test('prices are downloaded from the URL that the manual gives', async (t) => {
+  const page = readFileSync('docs/reference/providers.md', 'utf8');
+  t.ok(page.split('\n').includes(PUBLISHED_PRICES_URL));
 });
 
 t.test('small changes cannot add up, and a skipped model keeps its last good price', async (t) => {

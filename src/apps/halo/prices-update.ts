@@ -1,7 +1,6 @@
 /** `halo prices update`: validates newer price data, shows what changes, and saves it. */
 import { existsSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { REMOTE_DATA_JSON_URL } from '@pydantic/genai-prices';
 import { DEFAULT_SETUP_DIR, findSetupDirectory } from '#command-line/api/local-server.js';
 import { parsePath } from '#command-line/options/option-values.js';
 import type { CommandOutput } from '#command-line/program/command.js';
@@ -17,7 +16,7 @@ import {
 } from '#pricing/catalog-file.js';
 import { droppedPrices, type PriceChange, pricesIn } from '#pricing/price-doubts.js';
 import { type Prices, readPrices } from '#pricing/price-file.js';
-import { parsePriceSource } from '#pricing/price-source.js';
+import { PUBLISHED_PRICES_URL, parsePriceSource } from '#pricing/price-source.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { readPriceSource } from './prices-source.js';
 
@@ -37,7 +36,7 @@ export interface PriceUpdate {
  * changes that look implausible. With any of them, nothing is saved unless `--force` is given.
  */
 export async function updatePrices(update: PriceUpdate): Promise<CommandOutput> {
-  const { from = REMOTE_DATA_JSON_URL, isDryRun, isForced } = update;
+  const { from = PUBLISHED_PRICES_URL, isDryRun, isForced } = update;
   const pricesPath = findPriceFile(update.pricesPath);
   const prices = await readPrices(pricesPath);
   const file = catalogPath(pricesPath);

@@ -73,10 +73,10 @@ t.test('a family is a name without its version, and versions compare by number',
 t.test('an unknown model takes the price of its family’s newest, and is marked', async (t) => {
   const { models, charge } = await open(t, ESTIMATES);
   for (const [name, estimatedFrom] of [
-    ['claude-opus-5-19', 'claude-opus-5-5'],
-    ['claude-opus-9-20300101', 'claude-opus-5-5'],
-    ['claude-opus-4-19', 'claude-opus-5-5'],
-    ['gpt-9.9-sol', 'gpt-6.1-sol'],
+    ['claude-opus-5-19', 'claude-opus-5-6'],
+    ['claude-opus-9-20300101', 'claude-opus-5-6'],
+    ['claude-opus-4-19', 'claude-opus-5-6'],
+    ['gpt-9.9-sol', 'gpt-6.2-sol'],
     ['gpt-4o-2099-01-01', 'gpt-4o'],
     ['gpt-9-pro', 'gpt-5.5-pro'],
   ] as const) {
@@ -94,7 +94,7 @@ t.test('an unknown model takes the price of its family’s newest, and is marked
 
 t.test('the price file’s models and overrides count, as do a cloud’s prices', async (t) => {
   const prices =
-    'prices: {claude-opus-7: {input: 3, output: 9}, gpt-6.1-sol: {input: 1, output: 1}}';
+    'prices: {claude-opus-7: {input: 3, output: 9}, gpt-6.2-sol: {input: 1, output: 1}}';
   const { charge, warnings } = await open(
     t,
     ESTIMATES + prices,

@@ -30,7 +30,7 @@ t.test('every provider of the bundled catalog is listed', async (t) => {
 
 t.test('a model has its vendor’s price, unless its name is ambiguous', async (t) => {
   for (const [provider, name, input, prices] of [
-    ['router', 'mistral-small-latest', 0.1],
+    ['router', 'mistral-small-latest', 0.15],
     ['router', 'mistral-small-latest', 7, { 'mistral-small-latest': OWN }],
     ['router', 'gemini/gemini-2.5-flash', 0.3],
     ['router', 'openai/gpt-5-mini', 0.25],
@@ -70,7 +70,7 @@ t.test('a fallback costs what its own model costs', async (t) => {
     ['spare', sonnet, sonnet, 7, { [sonnet]: OWN }],
     ['spare', sonnet, sonnet, 7, { [`spare/${haiku}`]: OWN }],
     ['spare', 'tiny', 'tiny', 7, { tiny: OWN }],
-    ['spare', 'mistral-small-latest', 'mistral-small', 0.1],
+    ['spare', 'mistral-small-latest', 'mistral-small', 0.15],
     ['aws', `global.anthropic.${sonnet}`, sonnet, 3],
     ['aws', `global.anthropic.${haiku}-20251001-v1:0`, undefined, 1],
     ['spare', `${sonnet}-canary`, undefined, 1],

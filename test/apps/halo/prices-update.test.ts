@@ -61,7 +61,7 @@ function setUp(t: Test) {
 
 t.test('an update from the publisher shows its changes, and the gateway uses them', async (t) => {
   const { run, saved, config } = setUp(t);
-  const data = dataWith(model('claude-opus-5-6', 3), model('claude-opus-4-8', 6));
+  const data = dataWith(model('claude-opus-5-19', 3), model('claude-opus-4-8', 6));
   const server = createServer(({ url }, response) => {
     response.writeHead(url === '/data.json' ? 200 : 404, { connection: 'close' }).end(data);
   }).listen(0, '127.0.0.1');
@@ -75,26 +75,26 @@ t.test('an update from the publisher shows its changes, and the gateway uses the
   t.notOk(existsSync(saved));
   const { code, text } = await run(`${origin}/data.json`);
   t.equal(code, 0);
-  t.match(text, /anthropic\/claude-opus-5-6 +3 +- +20 +new\n/);
+  t.match(text, /anthropic\/claude-opus-5-19 +3 +- +20 +new\n/);
   t.match(text, /anthropic\/claude-opus-4-8 +5 -> 6 +0.5 -> - +25 -> 20 +changes cacheWrite/);
   t.match(text, /\n1 new and 1 changed/);
 
   const { models, warnings } = await config();
-  matches(t, models.get('claude-opus-5-6'), { rates: { input: 3 }, estimatedFrom: undefined });
-  matches(t, models.get('claude-opus-6'), { estimatedFrom: 'claude-opus-5-6' });
-  t.ok(models.has('claude-opus-5-6'), 'it is listed');
+  matches(t, models.get('claude-opus-5-19'), { rates: { input: 3 }, estimatedFrom: undefined });
+  matches(t, models.get('claude-opus-6'), { estimatedFrom: 'claude-opus-5-19' });
+  t.ok(models.has('claude-opus-5-19'), 'it is listed');
   t.strictSame(warnings, []);
   t.match((await run(`${origin}/data.json`)).text, /^No price changes/);
 });
 
 t.test('a file works as Windows saves it, and earlier models keep their prices', async (t) => {
   const { update, config } = setUp(t);
-  const first = Buffer.from(`\ufeff${dataWith(model('claude-opus-5-6', 3))}\r\n`, 'utf16le');
+  const first = Buffer.from(`\ufeff${dataWith(model('claude-opus-5-19', 3))}\r\n`, 'utf16le');
   matches(t, await update(first), { code: 0 });
   const haiku = { ...model('claude-3-haiku', 0.3), prices: { input_mtok: 0.3, output_mtok: 1 } };
   const { text } = await update(dataWith(haiku), '--force');
   t.match(text, /the price file overrides it\n0 new and 1 changed.*Saved/s);
-  t.equal((await config()).models.get('claude-opus-5-6')?.rates?.input, 3);
+  t.equal((await config()).models.get('claude-opus-5-19')?.rates?.input, 3);
 });
 
 t.test('malformed data is rejected, even with --force', async (t) => {
@@ -153,7 +153,7 @@ t.test('data that is older than what it replaces needs --force', async (t) => {
     text: containing(`seems older than the current catalog, because it ${cause}`),
   });
   const latest = 'lacks the latest models of anthropic';
-  matches(t, await update(without('claude-opus-5-5')), older(`${latest} (claude-opus-5-5)`));
+  matches(t, await update(without('claude-opus-5-6')), older(`${latest} (claude-opus-5-6)`));
   const sonnet = bundled('anthropic').models.find(({ id }) => id === 'claude-sonnet-4-6')!;
   const earlier = { ...sonnet, prices: (sonnet.prices as object[]).slice(0, 1) };
   const since = 'lacks the price that anthropic/claude-sonnet-4-6 has had since 2026-03-13';
@@ -165,13 +165,13 @@ t.test('data that is older than what it replaces needs --force', async (t) => {
   matches(t, await update(dataWith(repriced)), { code: 0 });
   const undone = older('returns anthropic/claude-opus-4-8 to its price before the last update');
   matches(t, await update(dataWith()), undone);
-  matches(t, await update(dataWith(repriced, model('claude-opus-5-6', 3))), { code: 0 });
-  matches(t, await update(dataWith(repriced)), older(`${latest} (claude-opus-5-6)`));
+  matches(t, await update(dataWith(repriced, model('claude-opus-5-19', 3))), { code: 0 });
+  matches(t, await update(dataWith(repriced)), older(`${latest} (claude-opus-5-19)`));
   t.equal((await config()).models.get('claude-opus-4-8')?.rates?.input, 6);
 
   const file = JSON.parse(readFileSync(saved, 'utf8'));
   writeFileSync(saved, JSON.stringify({ ...file, bundled: '0.0.1' }));
-  const afterUpgrade = await update(dataWith(model('claude-opus-5-6', 3)));
+  const afterUpgrade = await update(dataWith(model('claude-opus-5-19', 3)));
   matches(t, afterUpgrade, { code: 0 }, 'after an upgrade, the bundled price may be the newer one');
 });
 
@@ -192,7 +192,7 @@ t.test('after an upgrade, the newer of the bundled and the installed price appli
   const { update, saved, config } = setUp(t);
   const inputOf = async (name: string) => (await config()).models.get(name)?.rates?.input;
   const bundledInput = await inputOf('claude-opus-4-8');
-  await update(dataWith(model('claude-opus-4-8', 6), model('claude-opus-5-6', 3)));
+  await update(dataWith(model('claude-opus-4-8', 6), model('claude-opus-5-19', 3)));
   const file = JSON.parse(readFileSync(saved, 'utf8'));
   const installedAt = (updatedAt: string) =>
     writeFileSync(saved, JSON.stringify({ ...file, bundled: '0.0.1', updatedAt }));
@@ -201,7 +201,7 @@ t.test('after an upgrade, the newer of the bundled and the installed price appli
   installedAt('2020-01-01');
   t.not(bundledInput, 6);
   t.equal(await inputOf('claude-opus-4-8'), bundledInput);
-  t.equal(await inputOf('claude-opus-5-6'), 3, 'only the download has this model');
+  t.equal(await inputOf('claude-opus-5-19'), 3, 'only the download has this model');
 });
 
 t.test('another vendor’s prices are updated, and its flaws block nothing', async (t) => {

@@ -61,7 +61,7 @@ t.test('an ID is the catalog’s, and only an unknown model or profile has none'
     ['global', 'claude-opus-4-1', 'unlisted'],
     ['us', 'gpt-99-sol', undefined],
     ['eu', 'claude-opus-99', undefined],
-    ['ca', 'claude-opus-5', undefined],
+    ['sa', 'claude-opus-5', undefined],
     ['eu', 'global.openai.gpt-5.6-sol', undefined],
   ] as const) {
     const { id, unlisted } = bedrock.find(cloudIn(profile), model);
