@@ -86,7 +86,10 @@ function hasOtherUnit(prices: unknown): boolean {
   return isRecord(prices) && !('input_mtok' in prices) && Object.values(prices).some(Boolean);
 }
 
-/** Keeps a service tier's prices. Other variants, such as for batches, never apply to a gateway. */
+/**
+ * Keeps a service tier's prices. A gateway estimates those of Anthropic's fast mode, and the other
+ * variants, such as for batches, never apply to it.
+ */
 function variantOf(variant: Json): NonNullable<ModelInfo['price_variants']> {
   const { when } = variant;
   const tier = isRecord(when) && Object.keys(when).length === 1 && when['service_tier'];

@@ -32,6 +32,9 @@ export interface PublishedPrice {
   readonly isPartial: boolean;
 }
 
+/** Where to look a price up. With `atMs`, the price of that time applies instead of today's. */
+export type CatalogName = readonly [provider: string, model: string, atMs?: number | undefined];
+
 /** The package and its version, for a comment in the price file. */
 export function bundledSource(): string {
   return `${CATALOG_PACKAGE} ${dependencyVersion(CATALOG_PACKAGE)}`;
@@ -94,13 +97,13 @@ export class PriceCatalog {
   }
 
   /** Returns the price whose rule matches the name, or undefined if it has no token prices. */
-  price(provider: string, model: string): PublishedPrice | undefined {
+  price(provider: string, model: string, atMs = this.atMs): PublishedPrice | undefined {
     const updated = this.updated.get(provider);
     const found = lookUp(model, {
       ...(updated ? { provider: updated } : { providerId: provider }),
-      ...(this.atMs !== undefined && { timestamp: new Date(this.atMs) }),
+      ...(atMs !== undefined && { timestamp: new Date(atMs) }),
     });
-    const known = this.installed?.price(provider, model);
+    const known = this.installed?.price(provider, model, atMs);
     if (known === undefined || known.id === found?.id || !isSameModel(known.id, model))
       return found;
     // A new entry for a known model's dated name must not evade that model's bounds.
@@ -123,11 +126,9 @@ export class PriceCatalog {
     return findProvider({ modelId: model })?.id;
   }
 
-  /** Returns the price of the first of these pairs of provider and model that has one. */
-  firstPrice(
-    names: readonly (readonly [provider: string, model: string])[],
-  ): PublishedPrice | undefined {
-    return names.map((pair) => this.price(...pair)).find(Boolean);
+  /** Returns the price of the first of these names that has one. */
+  firstPrice(names: readonly CatalogName[]): PublishedPrice | undefined {
+    return names.map((name) => this.price(...name)).find(Boolean);
   }
 
   /**

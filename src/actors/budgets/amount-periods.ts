@@ -87,8 +87,8 @@ export class AmountPeriods {
   constructor(private readonly store: Pick<Store, 'documents'>) {}
 
   /**
-   * Returns the teams whose limits these budgets lower, or null if their amounts are all noted. It
-   * reads the document only until that agrees with this version of the budgets.
+   * Returns null if these budgets' amounts are all noted. Otherwise it returns the teams whose
+   * limits they lower, which may be none. It reads the document only until the two agree.
    */
   async unnoted(known: KnownBudgets): Promise<TeamInBudget[] | null> {
     if (known === this.compared) return null;

@@ -119,7 +119,9 @@ export function removeLimit(
 /**
  * Ends the overrides that are higher than a team's lowered limit, and older than it (`loadedAtMs`).
  * Another replica may have done so already, so it compares the amounts again under the lock.
- * Returns false, and ends none, if a newer policy has lowered a team whose row is not `locked`.
+ *
+ * Returns false, and ends none, if a newer policy has also lowered the limit of a team that is not
+ * `locked`. The amounts then stay unnoted, so the actor's background work tries again.
  */
 export function endHidingOverrides(
   writer: BudgetWriter,

@@ -75,7 +75,9 @@ export class ModelPrices {
     if (usual !== undefined) return usual;
     if (provider.cloud !== undefined) {
       const names = catalogNames(provider, id);
-      return catalog && names.some((pair) => exactPrice(catalog, ...pair)) ? id : undefined;
+      return catalog && names.some(([seller, name]) => exactPrice(catalog, seller, name))
+        ? id
+        : undefined;
     }
     if (this.inPriceFile([`${provider.name}/${id}`, id])) return id;
     if (catalog === undefined) return undefined;
@@ -138,8 +140,8 @@ export class ModelPrices {
     // A reseller has its own prices, while a cloud charges the makers' list prices.
     if (host && MAIN_PROVIDERS.includes(host)) names.push([host, name]);
     else if (host) names.unshift([host, name]);
-    for (const [seller, id] of names) {
-      const found = catalog.price(seller, id);
+    for (const [seller, id, atMs] of names) {
+      const found = catalog.price(seller, id, atMs);
       // Some rules of the catalog match by prefix, and so take later versions for their own model.
       if (!found || (this.prices?.estimates && isOtherVersion(found.id, id))) continue;
       const isOpen = seller === 'openai' && found.id.startsWith(OPEN_MODELS);
