@@ -1,9 +1,14 @@
 /** After the database address moves, no request is served from the old primary, even if it runs. */
 import pg from 'pg';
 import t from 'tap';
+import { systemClock } from '#runtime/time/clock.js';
 import { CurrentServer, serverRun } from '#storage/postgres/connection/current-server.js';
+import { PostgresProbe } from '#storage/postgres/connection/probe.js';
+import { FIND_WAITING_COMMIT } from '#storage/postgres/connection/standby.js';
 import { TcpProxy } from '../../fixtures/http/tcp-proxy.js';
+import { requireInstalled } from '../../fixtures/installed.js';
 import { rejectsWith, throwsWith } from '../../fixtures/match.js';
+import { startCluster } from '../../fixtures/postgres/database.js';
 import { hasPgbouncer, startPgbouncer } from '../../fixtures/postgres/pgbouncer.js';
 import { startStandby } from '../../fixtures/postgres/standby.js';
 import { startHaloCluster } from '../../fixtures/programs/halo-cluster.js';
@@ -93,6 +98,36 @@ t.test('after a failover every replica moves to the new primary and stays there'
       .code;
   };
   t.equal(await all(codeOf), 'device_revoked');
+});
+
+t.test('behind a pooler alone, a failed ping replaces a session too', async (t) => {
+  if (!requireInstalled(t, 'pgbouncer', hasPgbouncer())) return;
+  const cluster = await startCluster();
+  t.teardown(() => cluster.stop());
+  const { url } = await cluster.database();
+  const name = await TcpProxy.start(cluster.server);
+  t.teardown(() => name.stop());
+  const pooler = await startPgbouncer(name, ['halo_serving'], POOL_SIZE);
+  t.teardown(() => pooler.stop());
+  const standby = await startStandby(cluster.server);
+  t.teardown(() => standby.stop());
+  await fillPool(pooler.urlOf(url));
+
+  // The old primary has lost its standby, so this commit waits, and every ping there fails.
+  await standby.sql('SELECT pg_promote()');
+  const direct = new pg.Pool({ connectionString: url }).on('error', () => undefined);
+  direct.query(`INSERT INTO halo_replicas VALUES ('other', 1, now())`).catch(() => undefined);
+  const isWaiting = async () => (await direct.query(FIND_WAITING_COMMIT)).rows.length > 0;
+  await eventually(isWaiting, BACK_WITHIN_MS, 'a waiting commit');
+  name.retarget(standby);
+
+  const options = { url: pooler.urlOf(url), replica: 'one', clock: systemClock, pooled: true };
+  const probe = new PostgresProbe(options);
+  for (let session = 0; session < POOL_SIZE; session += 1) {
+    await rejectsWith(t, probe.ping(), { message: /waiting for its synchronous standby/ });
+  }
+  await t.resolves(probe.ping(), 'the next session is on the new primary');
+  await probe.remove().catch(() => undefined);
 });
 
 t.test('the newer server is current; among unrelated ones, the probe decides', async (t) => {

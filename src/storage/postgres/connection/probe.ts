@@ -236,7 +236,7 @@ export class PostgresProbe {
     try {
       return await attempt.within(work());
     } catch (error) {
-      this.noteFailure(error);
+      await this.handleFailure(error);
       this.requireTime();
       throw error instanceof DatabaseError ? error : toStoreError(error);
     } finally {
@@ -245,8 +245,10 @@ export class PostgresProbe {
     }
   }
 
-  private noteFailure(error: unknown): void {
+  private async handleFailure(error: unknown): Promise<void> {
     this.current.dispatch(suggestsShutdown(error) ? 'ping-refused' : 'ping-failed');
+    // A failed check replaces a session too, because every check can fail on an old primary.
+    if (this.isPoolerAlone && this.active?.isGood) await this.active.endSession();
     this.active?.destroy();
     this.kept?.connection.closeIfObsolete();
   }
@@ -283,12 +285,15 @@ export class PostgresProbe {
     throw standbyMissingError();
   }
 
+  /** With only a pooler, a new server session opens only if an old one is closed. */
+  private get isPoolerAlone(): boolean {
+    return this.viaUrl.pooled && this.viaDirectUrl === undefined;
+  }
+
   private retire(previous: DedicatedConnection | undefined): void {
-    // With only a pooler, a new server session opens only if an old one is closed.
-    const isPoolerAlone = this.viaUrl.pooled && this.viaDirectUrl === undefined;
     // After rejected logins, it may still be waiting for the response to a ping that timed out.
     if (this.loginError !== undefined) previous?.destroy();
-    else void (isPoolerAlone ? previous?.endSession() : previous?.end());
+    else void (this.isPoolerAlone ? previous?.endSession() : previous?.end());
     this.loginError = undefined;
     this.current.dispatch('login-accepted');
   }
