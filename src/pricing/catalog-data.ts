@@ -87,8 +87,8 @@ function hasOtherUnit(prices: unknown): boolean {
 }
 
 /**
- * Keeps a service tier's prices. A gateway estimates those of Anthropic's fast mode, and the other
- * variants, such as for batches, never apply to it.
+ * Keeps a service tier's prices. A gateway estimates the prices of Anthropic's fast mode, and never
+ * uses the other variants, such as batch prices.
  */
 function variantOf(variant: Json): NonNullable<ModelInfo['price_variants']> {
   const { when } = variant;

@@ -50,4 +50,7 @@ export const OTHER_PROVIDERS = [
 ];
 export const CATALOG_PROVIDERS = [...MAIN_PROVIDERS, ...OTHER_PROVIDERS];
 
+/** Vertex AI as a seller. The catalog lists it together with the Gemini API, as `google`. */
+export const VERTEX = 'vertex';
+
 export const CATALOG_PACKAGE = '@pydantic/genai-prices';

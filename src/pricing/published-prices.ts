@@ -18,7 +18,7 @@ import {
 import { dependencyVersion } from '#command-line/program/version.js';
 import { isSameModel } from '#policy/names/aliases.js';
 import { type CatalogData, PRICE_KEYS } from './catalog-data.js';
-import { CATALOG_PACKAGE, CATALOG_PROVIDERS } from './catalog-providers.js';
+import { CATALOG_PACKAGE, CATALOG_PROVIDERS, VERTEX } from './catalog-providers.js';
 import { priceDoubts } from './price-doubts.js';
 import type { PriceEntry, RatesEntry, TierEntry } from './price-file.js';
 import { type PricePeriod, periodAround } from './price-periods.js';
@@ -32,8 +32,12 @@ export interface PublishedPrice {
   readonly isPartial: boolean;
 }
 
-/** Where to look a price up. With `atMs`, the price of that time applies instead of today's. */
-export type CatalogName = readonly [provider: string, model: string, atMs?: number | undefined];
+const VERTEX_URL = /^https:\/\/[^/]*\baiplatform\./;
+/**
+ * The Gemini API now bills these models at their successors' prices, as the catalog does. Vertex
+ * still charges the price of the given day.
+ */
+const VERTEX_PRICED_ON = new Map([['gemini-2.5-pro', '2026-11-30']]);
 
 /** The package and its version, for a comment in the price file. */
 export function bundledSource(): string {
@@ -97,13 +101,14 @@ export class PriceCatalog {
   }
 
   /** Returns the price whose rule matches the name, or undefined if it has no token prices. */
-  price(provider: string, model: string, atMs = this.atMs): PublishedPrice | undefined {
+  price(provider: string, model: string): PublishedPrice | undefined {
+    if (provider === VERTEX) return this.vertexPrice(model);
     const updated = this.updated.get(provider);
     const found = lookUp(model, {
       ...(updated ? { provider: updated } : { providerId: provider }),
-      ...(atMs !== undefined && { timestamp: new Date(atMs) }),
+      ...(this.atMs !== undefined && { timestamp: new Date(this.atMs) }),
     });
-    const known = this.installed?.price(provider, model, atMs);
+    const known = this.installed?.price(provider, model);
     if (known === undefined || known.id === found?.id || !isSameModel(known.id, model))
       return found;
     // A new entry for a known model's dated name must not evade that model's bounds.
@@ -113,12 +118,13 @@ export class PriceCatalog {
 
   /** Returns the provider whose own API has this URL. */
   providerAt(url: string): string | undefined {
-    return findProvider({ providerApiUrl: url })?.id;
+    const id = findProvider({ providerApiUrl: url })?.id;
+    return id === 'google' && VERTEX_URL.test(url) ? VERTEX : id;
   }
 
   /** Returns the provider that a router's prefix stands for, such as `gemini` or `xai`. */
   providerNamed(name: string): string | undefined {
-    return findProvider({ providerId: name })?.id;
+    return /vertex/i.test(name) ? VERTEX : findProvider({ providerId: name })?.id;
   }
 
   /** Returns the provider that makes the models with such names. */
@@ -126,9 +132,11 @@ export class PriceCatalog {
     return findProvider({ modelId: model })?.id;
   }
 
-  /** Returns the price of the first of these names that has one. */
-  firstPrice(names: readonly CatalogName[]): PublishedPrice | undefined {
-    return names.map((name) => this.price(...name)).find(Boolean);
+  /** Returns the price of the first of these pairs of provider and model that has one. */
+  firstPrice(
+    names: readonly (readonly [provider: string, model: string])[],
+  ): PublishedPrice | undefined {
+    return names.map((pair) => this.price(...pair)).find(Boolean);
   }
 
   /**
@@ -143,7 +151,16 @@ export class PriceCatalog {
   }
 
   all(provider: string): readonly ModelInfo[] {
-    return (this.updated.get(provider) ?? findProvider({ providerId: provider }))?.models ?? [];
+    const providerId = provider === VERTEX ? 'google' : provider;
+    return (this.updated.get(providerId) ?? findProvider({ providerId }))?.models ?? [];
+  }
+
+  private vertexPrice(model: string): PublishedPrice | undefined {
+    const found = this.price('google', model);
+    const day = found && VERTEX_PRICED_ON.get(found.id);
+    if (found === undefined || day === undefined) return found;
+    // The bundled data supplies a past price, because no review checks those of an update.
+    return lookUp(found.id, { providerId: 'google', timestamp: new Date(day) });
   }
 }
 

@@ -3,7 +3,8 @@ import { join } from 'node:path';
 import { waitForUpdate } from '@pydantic/genai-prices';
 import t, { type Test } from 'tap';
 import { readGatewayConfig } from '#apps/gateway/config/config.js';
-import { CATALOG_PROVIDERS } from '#pricing/catalog-providers.js';
+import { CATALOG_PROVIDERS, VERTEX } from '#pricing/catalog-providers.js';
+import { PriceCatalog } from '#pricing/published-prices.js';
 
 const URL = 'http://127.0.0.1:1';
 /** None of them is called. */
@@ -11,6 +12,9 @@ const providers = [
   { name: 'router', url: URL },
   { name: 'spare', url: URL },
   { name: 'groq', url: 'https://api.groq.com/openai/v1' },
+  { name: 'vertex', cloud: { type: 'vertex', project: 'acme', region: 'global' } },
+  { name: 'vertex-url', url: 'https://us-east5-aiplatform.googleapis.com/v1' },
+  { name: 'gemini', url: 'https://generativelanguage.googleapis.com/v1beta/openai' },
   { name: 'azure', cloud: { type: 'azure', resource: 'acme' } },
   { name: 'aws', cloud: { type: 'bedrock', region: 'us-east-1' } },
 ].map((provider) => ({ dialect: 'openai', ...provider }));
@@ -46,6 +50,26 @@ t.test('a model has its vendor’s price, unless its name is ambiguous', async (
   }
   const { models } = await open(t, { name: 'gemini-*', provider: 'router' });
   t.ok(models.has('gemini-2.5-flash'), 'a pattern lists the vendor’s models');
+});
+
+t.test('Vertex keeps the price of a model that the Gemini API has replaced', async (t) => {
+  for (const [provider, name, input] of [
+    ['vertex', 'google/gemini-2.5-pro', 1.25],
+    ['vertex', 'google/gemini-2.5-pro-preview-06-05', 1.25],
+    ['vertex-url', 'gemini-2.5-pro', 1.25],
+    ['router', 'vertex_ai/gemini-2.5-pro', 1.25],
+    ['gemini', 'gemini-2.5-pro', 1.5],
+    ['router', 'gemini/gemini-2.5-pro', 1.5],
+  ] as const) {
+    const { models } = await open(t, { name, provider });
+    t.equal(models.get(name)!.rates?.input, input, `${name} at ${provider}`);
+  }
+  const ids = ['gemini-2.5-pro', 'gemini-2.5-flash'];
+  const prices = { input_mtok: 2, output_mtok: 9 };
+  const models = ids.map((id) => ({ id, match: { equals: id }, prices }));
+  const catalog = new PriceCatalog().withDownload([{ id: 'google', models }]);
+  const inputs = ids.map((id) => catalog.price(VERTEX, id)?.entry.input);
+  t.strictSame(inputs, [1.25, 2], 'a download changes only the other models');
 });
 
 t.test('an open model’s price is an estimate, unless it is the host’s or the file’s', async (t) => {

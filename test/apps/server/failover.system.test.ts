@@ -1,13 +1,13 @@
 /** After the database address moves, no request is served from the old primary, even if it runs. */
 import pg from 'pg';
 import t from 'tap';
-import { systemClock } from '#runtime/time/clock.js';
 import { CurrentServer, serverRun } from '#storage/postgres/connection/current-server.js';
-import { PostgresProbe } from '#storage/postgres/connection/probe.js';
+import { PostgresProbe, SESSION_ENDED_EVERY_MS } from '#storage/postgres/connection/probe.js';
 import { FIND_WAITING_COMMIT } from '#storage/postgres/connection/standby.js';
 import { TcpProxy } from '../../fixtures/http/tcp-proxy.js';
 import { requireInstalled } from '../../fixtures/installed.js';
 import { rejectsWith, throwsWith } from '../../fixtures/match.js';
+import { EVERY_TIMER, patientClock } from '../../fixtures/patience.js';
 import { startCluster } from '../../fixtures/postgres/database.js';
 import { hasPgbouncer, startPgbouncer } from '../../fixtures/postgres/pgbouncer.js';
 import { startStandby } from '../../fixtures/postgres/standby.js';
@@ -23,7 +23,11 @@ const POOL_SIZE = 2;
 /** Makes the pooler open all of its sessions, as a busy replica does. */
 async function fillPool(url: string): Promise<void> {
   const pool = new pg.Pool({ connectionString: url, max: POOL_SIZE });
-  await Promise.all(Array.from({ length: POOL_SIZE }, () => pool.query('SELECT pg_sleep(0.3)')));
+  const clients = await Promise.all(Array.from({ length: POOL_SIZE }, () => pool.connect()));
+  for (const statement of ['BEGIN', 'COMMIT']) {
+    await Promise.all(clients.map((client) => client.query(statement)));
+  }
+  for (const client of clients) client.release();
   await pool.end();
 }
 
@@ -121,10 +125,15 @@ t.test('behind a pooler alone, a failed ping replaces a session too', async (t) 
   await eventually(isWaiting, BACK_WITHIN_MS, 'a waiting commit');
   name.retarget(standby);
 
-  const options = { url: pooler.urlOf(url), replica: 'one', clock: systemClock, pooled: true };
-  const probe = new PostgresProbe(options);
-  for (let session = 0; session < POOL_SIZE; session += 1) {
-    await rejectsWith(t, probe.ping(), { message: /waiting for its synchronous standby/ });
+  let nowMs = 0;
+  const clock = { ...patientClock(EVERY_TIMER), monotonicMs: () => nowMs };
+  const probe = new PostgresProbe({ url: pooler.urlOf(url), replica: 'one', clock, pooled: true });
+  const waiting = { message: /waiting for its synchronous standby/ };
+  // These pings close only one session, because no time passes between them.
+  for (let ping = 0; ping <= POOL_SIZE; ping += 1) await rejectsWith(t, probe.ping(), waiting);
+  for (let closed = 1; closed < POOL_SIZE; closed += 1) {
+    nowMs += SESSION_ENDED_EVERY_MS;
+    await rejectsWith(t, probe.ping(), waiting);
   }
   await t.resolves(probe.ping(), 'the next session is on the new primary');
   await probe.remove().catch(() => undefined);

@@ -121,7 +121,7 @@ export function removeLimit(
  * Another replica may have done so already, so it compares the amounts again under the lock.
  *
  * Returns false, and ends none, if a newer policy has also lowered the limit of a team that is not
- * `locked`. The amounts then stay unnoted, so the actor's background work tries again.
+ * `locked`. The new amounts are then not recorded, so the actor's background work tries again.
  */
 export function endHidingOverrides(
   writer: BudgetWriter,

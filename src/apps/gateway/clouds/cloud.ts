@@ -4,7 +4,7 @@
  * model.
  */
 import { define, dynamic, type Infer, object, optional, type Struct } from 'superstruct';
-import type { CatalogName } from '#pricing/published-prices.js';
+import { VERTEX } from '#pricing/catalog-providers.js';
 import type { Dialect } from '#pricing/usage.js';
 import { flag, name, word } from '#runtime/yaml/yaml-values.js';
 
@@ -109,12 +109,6 @@ interface Priced {
 }
 
 /**
- * The last day on which a model's price in the catalog was also its price on Vertex. Vertex shares
- * its entries with the Gemini API, which has since replaced the model and bills for its successor.
- */
-const VERTEX_PRICED_AT_MS = new Map([['gemini-2.5-pro', Date.parse('2026-11-30')]]);
-
-/**
  * Returns the names under which the price catalog may list a model, best first. Its Bedrock prices
  * include the regional surcharge, so a provider with a `priceFactor` starts from the maker's list
  * price instead.
@@ -122,12 +116,11 @@ const VERTEX_PRICED_AT_MS = new Map([['gemini-2.5-pro', Date.parse('2026-11-30')
 export function catalogNames(
   { dialect, cloud, priceFactor }: Priced,
   model: string,
-): CatalogName[] {
+): (readonly [provider: string, model: string])[] {
   if (cloud === undefined) return [[vendorOf(model, dialect), model]];
   const plain = model.replace(/^([a-z-]+\.)?(anthropic|openai)\.|^\w+\/|-v\d(:\d)?$/g, '');
   const list = [dialect, plain] as const;
-  if (cloud.type === 'vertex') return [list, ['google', plain, VERTEX_PRICED_AT_MS.get(plain)]];
-  if (cloud.type === 'azure') return [list, ['azure', plain]];
+  if (cloud.type !== 'bedrock') return [list, [cloud.type === 'vertex' ? VERTEX : 'azure', plain]];
   const own = ['aws', cloudModel(cloud, model)] as const;
   return priceFactor === undefined ? [own, list] : [list, own];
 }

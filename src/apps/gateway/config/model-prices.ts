@@ -7,7 +7,7 @@
  */
 import { isSameModel } from '#policy/names/aliases.js';
 import { isOtherVersion, ModelFamilies } from '#policy/names/model-family.js';
-import { MAIN_PROVIDERS } from '#pricing/catalog-providers.js';
+import { MAIN_PROVIDERS, VERTEX } from '#pricing/catalog-providers.js';
 import type { PriceEntry, Prices } from '#pricing/price-file.js';
 import type { PriceCatalog, PublishedPrice } from '#pricing/published-prices.js';
 import type { Dialect } from '#pricing/usage.js';
@@ -75,9 +75,7 @@ export class ModelPrices {
     if (usual !== undefined) return usual;
     if (provider.cloud !== undefined) {
       const names = catalogNames(provider, id);
-      return catalog && names.some(([seller, name]) => exactPrice(catalog, seller, name))
-        ? id
-        : undefined;
+      return catalog && names.some((pair) => exactPrice(catalog, ...pair)) ? id : undefined;
     }
     if (this.inPriceFile([`${provider.name}/${id}`, id])) return id;
     if (catalog === undefined) return undefined;
@@ -138,10 +136,10 @@ export class ModelPrices {
     const host = provider.cloud ? undefined : catalog.providerAt(provider.url);
     const names = catalogNames(provider, name);
     // A reseller has its own prices, while a cloud charges the makers' list prices.
-    if (host && MAIN_PROVIDERS.includes(host)) names.push([host, name]);
+    if (host && (host === VERTEX || MAIN_PROVIDERS.includes(host))) names.push([host, name]);
     else if (host) names.unshift([host, name]);
-    for (const [seller, id, atMs] of names) {
-      const found = catalog.price(seller, id, atMs);
+    for (const [seller, id] of names) {
+      const found = catalog.price(seller, id);
       // Some rules of the catalog match by prefix, and so take later versions for their own model.
       if (!found || (this.prices?.estimates && isOtherVersion(found.id, id))) continue;
       const isOpen = seller === 'openai' && found.id.startsWith(OPEN_MODELS);

@@ -80,6 +80,12 @@ const END_SILENT = `
 /** PgBouncer's default number of sessions per role and database (`default_pool_size`). */
 const SESSIONS_KEPT_MAX = 20;
 
+/**
+ * The least time between two pooler sessions that failed checks close. A starting replica checks
+ * forty times a second, which would make the server fork a process for each.
+ */
+export const SESSION_ENDED_EVERY_MS = 500;
+
 /** More than the addresses of any one host name. */
 const ADDRESSES_MAX = 64;
 
@@ -119,6 +125,7 @@ export class PostgresProbe {
   private pinging: Promise<unknown> = Promise.resolve();
   private isRemoved = false;
   private isLate = false;
+  private sessionEndedAtMs = -Infinity;
 
   constructor(private readonly options: ProbeOptions) {
     const { pooled = false, directUrl, clock, lookup } = options;
@@ -236,8 +243,10 @@ export class PostgresProbe {
     try {
       return await attempt.within(work());
     } catch (error) {
+      const { isLate } = this;
       await this.handleFailure(error);
-      this.requireTime();
+      // A timeout during that cleanup must not replace the real error.
+      if (isLate) this.requireTime();
       throw error instanceof DatabaseError ? error : toStoreError(error);
     } finally {
       timer.cancel();
@@ -248,7 +257,12 @@ export class PostgresProbe {
   private async handleFailure(error: unknown): Promise<void> {
     this.current.dispatch(suggestsShutdown(error) ? 'ping-refused' : 'ping-failed');
     // A failed check replaces a session too, because every check can fail on an old primary.
-    if (this.isPoolerAlone && this.active?.isGood) await this.active.endSession();
+    const nowMs = this.options.clock.monotonicMs();
+    const isDue = nowMs - this.sessionEndedAtMs >= SESSION_ENDED_EVERY_MS;
+    if (this.isPoolerAlone && isDue && this.active?.isGood) {
+      this.sessionEndedAtMs = nowMs;
+      await this.active.endSession();
+    }
     this.active?.destroy();
     this.kept?.connection.closeIfObsolete();
   }
