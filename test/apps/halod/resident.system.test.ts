@@ -84,7 +84,8 @@ async function laptop(t: Test, prefix = 'home-') {
         server.failingCancels -= 1;
         response.statusCode = 503;
       }
-      const others = { ev_1: { approval: server }, cancel: {}, hooks: { mode: 'enforce' } };
+      const approval = { status: server.status };
+      const others = { ev_1: { approval }, cancel: {}, hooks: { mode: 'enforce' } };
       const result = others[path as 'cancel'] ?? server.decide();
       if (result === undefined) response.destroy();
       else response.end(JSON.stringify(result));
