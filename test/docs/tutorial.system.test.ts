@@ -101,7 +101,7 @@ function localized(text: string): string {
 async function shell(script: string, cwd = setup, input?: string): Promise<string> {
   const env = { PATH, HOME: cwd === laptop ? laptop : server };
   const running = promisify(execFile)('sh', ['-ec', script], { cwd, env, timeout: 100_000 });
-  running.child.stdin?.end(input);
+  running.child.stdin?.on('error', () => undefined).end(input);
   return (await running).stdout;
 }
 

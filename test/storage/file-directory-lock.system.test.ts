@@ -45,9 +45,10 @@ class Contender {
 
   async end(signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
     if (this.child.exitCode !== null || this.child.signalCode !== null) return;
-    const exited = once(this.child, 'exit');
+    // Behind `unshare`, the contender outlives the child for a moment, and keeps its output open.
+    const closed = once(this.child, 'close');
     this.child.kill(signal);
-    await exited;
+    await closed;
   }
 }
 

@@ -338,7 +338,10 @@ t.test('a gateway uses the declared proxy', async (t) => {
   const proxy = createServer().on('connect', ({ url }, socket) => {
     targets.push(url);
     const onward = connect(Number(port), '127.0.0.1');
-    for (const one of [socket, onward]) t.teardown(() => one.on('error', () => {}).destroy());
+    for (const one of [socket, onward]) {
+      one.on('error', () => undefined);
+      t.teardown(() => one.destroy());
+    }
     socket.write('HTTP/1.1 200 OK\r\n\r\n');
     socket.pipe(onward).pipe(socket);
   });

@@ -72,7 +72,7 @@ async function laptop(t: Test, user = `user-${users}`) {
     const args = ['-c', run.script ?? 'exec "$@"', 'sh', ...hook];
     const child = spawn('/bin/sh', args, { cwd, env: { HOME: home, ...run.env } });
     const event = { session_id: 's', cwd, tool_name: 'Bash', tool_input: { command } };
-    child.stdin.end(JSON.stringify({ ...event, ...run.event }));
+    child.stdin.on('error', () => undefined).end(JSON.stringify({ ...event, ...run.event }));
     const result = Promise.all([text(child.stdout), text(child.stderr)]).then(([out, err]) => {
       if (out === '') return err || 'silent';
       const { permissionDecision, permissionDecisionReason } = JSON.parse(out).hookSpecificOutput;

@@ -8,6 +8,7 @@ import { type AddressInfo, connect } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import t, { type Test } from 'tap';
+import { attempt } from '#apps/halod/attempt.js';
 import { HOST, hasNginx, startNginx } from '../../fixtures/http/nginx.js';
 import { matches } from '../../fixtures/match.js';
 import { eventually, HaloServer, newInstallation } from '../../fixtures/programs/halo-server.js';
@@ -31,7 +32,7 @@ function start({ path }: Machine, args: string[], input = '', env = {}): ChildPr
   const child = spawn(process.execPath, [PROGRAM, ...args], {
     env: { HOME: join(path, '..'), ...env },
   });
-  child.stdin.end(input);
+  child.stdin.on('error', () => undefined).end(input);
   return child;
 }
 
@@ -108,7 +109,8 @@ t.test('50 parallel hooks rotate once, without waiting, and despite kill -9', as
   const workers = backgroundProcesses(machine);
   t.ok(workers.length > 0, 'the rotation runs in a process of its own');
   for (const child of hooks.slice(0, 25)) child.kill('SIGKILL');
-  for (const pid of workers) process.kill(pid, 'SIGKILL');
+  // A second background process finds the lock taken, so it may have ended already.
+  for (const pid of workers) attempt(() => process.kill(pid, 'SIGKILL'));
   const codes = (await endings).slice(25).map(({ code }) => code);
   t.strictSame(
     [...new Set(codes)],

@@ -153,9 +153,10 @@ function deciderOf(folder: string, id: string): number | undefined {
   return JSON.parse(readFileSync(join(folder, name), 'utf8').trim().split('\n').at(-1)!).pid;
 }
 
+/** A zombie with the flag `l` still has other threads, which keep its sockets open. */
 function untilEnded(pid: number): Promise<unknown> {
-  const state = () => spawnSync('ps', ['-o', 'state=', '-p', `${pid}`]).stdout.toString();
-  return eventually(() => /^(Z|$)/.test(state()), WITHIN_MS, 'the end of the process');
+  const state = () => spawnSync('ps', ['-o', 'stat=', '-p', `${pid}`]).stdout.toString();
+  return eventually(() => /^(Z[^l]*)?$/.test(state()), WITHIN_MS, 'the end of the process');
 }
 
 for (const way of ['by itself', 'through a resident process']) {

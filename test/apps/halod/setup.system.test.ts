@@ -71,7 +71,7 @@ class Laptop {
   async shell(command: string, input = '') {
     const child = spawn('/bin/sh', ['-c', command], { env: this.environment, cwd: this.home });
     const closed = once(child, 'close');
-    child.stdin.end(input);
+    child.stdin.on('error', () => undefined).end(input);
     const [out, err] = await Promise.all([text(child.stdout), text(child.stderr)]);
     return { code: (await closed)[0], out, err };
   }

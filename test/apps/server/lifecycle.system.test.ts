@@ -221,7 +221,8 @@ t.test('SIGTERM lets requests finish, removes the ready file and exits with code
       await answer.catch(() => undefined);
     }
   })();
-  await eventually(() => answers.length > 20, 20_000);
+  // The last request has no response yet.
+  await eventually(() => answers.length - 1 > 20, 20_000);
   const code = await server.stop();
   isRunning = false;
   await client;
