@@ -118,9 +118,10 @@ t.test('files are loaded only after they and any temporary copies stop changing'
 });
 
 t.test('old files are accepted at the first poll after start-up', async (t) => {
-  const wallMs = (): number => Date.now() + REST_MS;
-  const { lookAfter: pollAfter, write } = watched(t, policyPool(), { wallMs });
+  const wallMs = (): number => Math.ceil(writtenAtMs) + REST_MS;
+  const { lookAfter: pollAfter, path, write } = watched(t, policyPool(), { wallMs });
   write(policyFiles());
+  const { writtenAtMs } = await fingerprintPolicyDirectory(path);
   t.ok((await pollAfter(0))?.policy);
 });
 

@@ -45,7 +45,7 @@ class Contender {
 
   async end(signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
     if (this.child.exitCode !== null || this.child.signalCode !== null) return;
-    // Behind `unshare`, the contender outlives the child for a moment, and keeps its output open.
+    // This waits for `close`, because the process that `unshare` has started outlives it briefly.
     const closed = once(this.child, 'close');
     this.child.kill(signal);
     await closed;

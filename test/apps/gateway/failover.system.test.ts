@@ -267,6 +267,7 @@ t.test('Codex moves without the reasoning that only the failing provider can rea
     call.body.includes('"encrypted_content":"first')
       ? call.reply(400, { error: { code: 'invalid_encrypted_content' } })
       : call.finish();
+  // The header makes the pause last, because the default one could end between two calls.
   first.onCall = (call) => call.reply(529, {}, { 'retry-after': '100' });
   const kept = { type: 'function_call', call_id: 'first', arguments: '"wörld"' };
   t.strictSame([await send(turn('first')), second.last.json.input], ['200', [kept]]);

@@ -153,7 +153,7 @@ function deciderOf(folder: string, id: string): number | undefined {
   return JSON.parse(readFileSync(join(folder, name), 'utf8').trim().split('\n').at(-1)!).pid;
 }
 
-/** A zombie with the flag `l` still has other threads, which keep its sockets open. */
+/** Waits for every thread, because a zombie that `ps` marks with `l` still has its sockets. */
 function untilEnded(pid: number): Promise<unknown> {
   const state = () => spawnSync('ps', ['-o', 'stat=', '-p', `${pid}`]).stdout.toString();
   return eventually(() => /^(Z[^l]*)?$/.test(state()), WITHIN_MS, 'the end of the process');

@@ -73,12 +73,13 @@ t.test('after a failover every replica moves to the new primary and stays there'
   const readiness = (): Promise<string> =>
     all(async (server) => (await server.call('GET', '/readyz')).status);
   await eventually(async () => (await readiness()) === '200', BACK_WITHIN_MS, 'readiness');
+  for (const server of replicas.slice(0, 2)) await server.enroll();
   // A pooler may keep an idle session on the old primary, which would fail one transaction.
   await old.sql(
     `SELECT pg_terminate_backend(pid, ${BACK_WITHIN_MS}) FROM pg_stat_activity
      WHERE usename = 'halo_serving'`,
   );
-  for (const server of replicas) await server.enroll();
+  for (const pooled of replicas.slice(2)) await pooled.enroll();
   const rows = await standby.sql(
     'SELECT count(*)::int AS n FROM halo_replicas',
     halo.database.name,

@@ -221,7 +221,7 @@ t.test('SIGTERM lets requests finish, removes the ready file and exits with code
       await answer.catch(() => undefined);
     }
   })();
-  // The last request has no response yet.
+  // The last request is not counted, because it has no response yet.
   await eventually(() => answers.length - 1 > 20, 20_000);
   const code = await server.stop();
   isRunning = false;
