@@ -1,5 +1,5 @@
 /** Timestamps at the limits of the representable range. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { is } from 'superstruct';
 import t from 'tap';
 import { instant, instantMs, time, timeText } from '#http/schema/schema.js';

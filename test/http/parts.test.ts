@@ -1,5 +1,5 @@
 /** Unit tests of small HTTP components, such as addresses, traces, ETags and JSON. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { ROUTES } from '#apps/server/routes.js';
 import { AdminTokens, bearerCredential } from '#http/callers/authorization.js';

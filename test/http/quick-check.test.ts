@@ -1,5 +1,5 @@
 /** The fast validator accepts only values that superstruct accepts unchanged. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type Struct, validate } from 'superstruct';
 import t from 'tap';
 import { ROUTES } from '#apps/server/routes.js';

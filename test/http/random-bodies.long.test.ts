@@ -1,6 +1,6 @@
 /** Any request body gets a success or an error that the route documents. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { ROUTES } from '#apps/server/routes.js';
 import { problemDetails } from '#http/problems/problem-details.js';

@@ -2,7 +2,7 @@
  * Draws lives. Starting a process is expensive, so a life is short, and the odds favor the
  * combinations in which faults hide: something is granted, backed up, taken away, and restored.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Model } from './model.js';
 import { applyStep, type KindName, possibleSteps, STEPS, type Step } from './steps.js';
 

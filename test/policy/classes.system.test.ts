@@ -4,7 +4,7 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { starterFiles } from '#apps/halo/init/policy-files.js';
 import { localRequest } from '#coding-agents/hooks/requests.js';

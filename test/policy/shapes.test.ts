@@ -1,6 +1,6 @@
 /** Caching the type check of a request shape does not change any decision. */
 
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import { acceptPolicy, type Policy } from '#policy/policy.js';

@@ -4,7 +4,7 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { indexOf, marksOfRequest, type Scope } from '#policy/analysis/scopes.js';
 import { CACHED_POLICIES_MAX, type ScopedPolicy, Slices } from '#policy/engine/slices.js';

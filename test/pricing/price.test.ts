@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { calcPrice } from '@pydantic/genai-prices';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { Price } from '#pricing/price.js';
 import { readPriceFile } from '#pricing/price-file.js';

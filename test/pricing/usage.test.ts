@@ -1,5 +1,5 @@
 /** Token usage is read as each provider reports it, and missing usage is never read as zero. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { type Dialect, readUsage, readUsageObject, UsageReader } from '#pricing/usage.js';
 import { matches } from '../fixtures/match.js';

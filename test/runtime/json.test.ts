@@ -1,5 +1,5 @@
 /** Keys with escapes are read as written. `JSON.parse` fails these tests on Node 24 and 26. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { JsonObject } from '#apps/gateway/http/json-object.js';
 import { parseJsonBody } from '#http/request/json-body.js';

@@ -5,7 +5,7 @@ import { createHmac } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import root from 'tap';
 import { agents } from '#actors/agents/contract.js';
 import { newTokenKeyPem } from '#actors/agents/options.js';

@@ -1,5 +1,5 @@
 /** Assignment of usage to slots, compared with a model that evaluates each instant separately. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { CALENDAR_PERIODS, type Period, slotsAt, WEEKDAYS } from '#actors/budgets/periods.js';
 import { budgetsFile } from '#actors/budgets/settings.js';

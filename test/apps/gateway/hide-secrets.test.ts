@@ -1,7 +1,7 @@
 /** What the replacement of secrets changes in a request, and what it leaves alone. */
 
 import { generateKeyPairSync } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { hideSecrets } from '#apps/gateway/findings/hide-secrets.js';
 import { JsonObject } from '#apps/gateway/http/json-object.js';

@@ -1,5 +1,5 @@
 /** How a stream's charge is divided among its holds. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import type { Grant } from '#apps/gateway/admission/admission.js';
 import { NO_CHARGE } from '#apps/gateway/models/cost/charge.js';

@@ -1,6 +1,6 @@
 /** Behavior of real providers: large streamed responses, split tool calls, rate limits, billing. */
 import { writeFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { candidateRequest } from '#apps/shadow/candidate-request.js';
 import { Comparison, comparisonText } from '#apps/shadow/comparison.js';

@@ -1,6 +1,6 @@
 /** Canonical JSON: three independent implementations (writer, verifier and a library) agree. */
 import canonicalize from 'canonicalize';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { canonicalJson } from '#audit/format/canonical-json.js';
 import { DEPTH_MAX } from '#audit/format/format.js';

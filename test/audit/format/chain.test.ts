@@ -1,6 +1,6 @@
 /** Linking audit events into a hash chain. */
 import { hash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { canonicalJson } from '#audit/format/canonical-json.js';
 import {

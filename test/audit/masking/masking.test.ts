@@ -1,5 +1,5 @@
 /** Masked values appear nowhere in an event, and everything else is preserved. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { encodeEvent } from '#audit/format/event.js';
 import { DEFAULT_MASKING } from '#audit/masking/default-masking.js';

@@ -1,5 +1,5 @@
 /** Any tampering with an audit log is detected, and an untouched one always verifies. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { ChainVerifier, type Pins } from '#audit/verifier/chain-verifier.js';
 import type { VerificationResult } from '#audit/verifier/findings.js';

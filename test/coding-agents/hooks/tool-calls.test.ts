@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { UnusableCall } from '#coding-agents/hooks/actions.js';
 import { withoutFacts } from '#coding-agents/hooks/facts.js';

@@ -2,7 +2,7 @@
  * Pads dangerous commands with harmless text, in amounts that cross the limits of the readers. The
  * verdict must never get weaker. `SEED` sets the seed, and `ROUNDS` the rounds for each shell.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { COMMAND_BYTES_MAX, type LocalAction, UnusableCall } from '#coding-agents/hooks/actions.js';
 import { SUBCOMMANDS_MAX } from '#coding-agents/hooks/facts.js';

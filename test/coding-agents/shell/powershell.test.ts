@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { UnusableCall } from '#coding-agents/hooks/actions.js';
 import { localCall } from '#coding-agents/hooks/tool-calls.js';

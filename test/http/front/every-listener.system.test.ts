@@ -3,7 +3,7 @@
  * thread, no connection outlives its timeouts, and a cut response never looks complete.
  */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { headOf, WireClient } from '../../fixtures/http/wire-client.js';
 import type { WireResponse } from '../../fixtures/http/wire-response.js';

@@ -5,7 +5,7 @@
  */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { chooseFront, type FrontKind } from '#http/front/choose-front.js';
 import { until } from '../../fixtures/http/http-front.js';

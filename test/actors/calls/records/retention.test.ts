@@ -1,7 +1,7 @@
 /** Which call records are kept, and that older ones are found on disk as they were in memory. */
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { openCallStore } from '#actors/calls/actor.js';
 import { BlockFile } from '#actors/calls/records/block-file.js';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { deltaFrame, snapshotOf } from '#actors/gateways/push/frames.js';
 import { CHANGES_KEPT_MAX, KillListMirror } from '#actors/gateways/push/kill-list-mirror.js';

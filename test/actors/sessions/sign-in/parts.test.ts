@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import { type SignInOptions, signInOptions } from '#actors/sessions/options.js';
 import { personIn } from '#actors/sessions/sign-in/claims.js';

@@ -1,5 +1,5 @@
 /** What the gateway accepts, edits and holds, without a server. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import t from 'tap';
 import type { Model } from '#apps/gateway/config/config.js';
 import { JsonObject } from '#apps/gateway/http/json-object.js';
