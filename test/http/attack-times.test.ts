@@ -40,7 +40,7 @@ t.test('every accepted time can be returned in a response', async () => {
   const texts = fc
     .tuple(year, two(1, 12), two(1, 31), two(0, 23), two(0, 59), two(0, 59), offset)
     .map(([y, mo, d, h, mi, s, o]) => `${y}-${mo}-${d}T${h}:${mi}:${s}${o}`);
-  fc.assert(
+  await fc.assert(
     fc.property(texts, (text) => !is(text, inputTime) || is(timeText(instantMs(text)), outputTime)),
     { numRuns: 2_000 },
   );

@@ -20,7 +20,7 @@ import { seededRandom } from '#runtime/random.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { throwsWith } from '../fixtures/match.js';
 
-t.test('canonicalizing a user name is idempotent', (t) => {
+t.test('canonicalizing a user name is idempotent', async (t) => {
   for (const [given, canonical] of [
     ['Alice', 'alice'],
     ['  Alice\t', 'alice'],
@@ -31,7 +31,7 @@ t.test('canonicalizing a user name is idempotent', (t) => {
   ] as const) {
     t.equal(canonicalUser(given), canonical);
   }
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit: 'binary' }), (text) => {
       const once = canonicalUser(text);
       return (
@@ -40,11 +40,10 @@ t.test('canonicalizing a user name is idempotent', (t) => {
     }),
     { numRuns: 2000 },
   );
-  t.end();
 });
 
-t.test('header encoding yields visible ASCII and round-trips', (t) => {
-  fc.assert(
+t.test('header encoding yields visible ASCII and round-trips', async (t) => {
+  await fc.assert(
     fc.property(fc.string({ unit: 'grapheme' }), (text) => {
       const encoded = headerEncoded(text);
       return /^[!-~]*$/.test(encoded) && decodeURIComponent(encoded) === text;
@@ -52,7 +51,6 @@ t.test('header encoding yields visible ASCII and round-trips', (t) => {
     { numRuns: 2000 },
   );
   t.equal(headerEncoded('a%b c'), 'a%25b%20c');
-  t.end();
 });
 
 const bytes = (...parts: number[]): ArrayBuffer => new Uint8Array(parts).buffer;
@@ -172,12 +170,12 @@ t.test('an admin is identified by token, and a duplicate token gets the first na
   t.end();
 });
 
-t.test('a cursor is read back as it was written', (t) => {
+t.test('a cursor is read back as it was written', async (t) => {
   for (const after of [1, 7, 500, Number.MAX_SAFE_INTEGER]) {
     const cursor = { epoch: '0123456789abcdef', after };
     t.strictSame(parseCursor(cursorText(cursor)), cursor);
   }
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string(), (text) => {
       try {
         return cursorText(parseCursor(text)) === text;
@@ -186,7 +184,6 @@ t.test('a cursor is read back as it was written', (t) => {
       }
     }),
   );
-  t.end();
 });
 
 t.test('equal bodies have equal tags, and If-None-Match is a list', (t) => {
@@ -202,8 +199,8 @@ t.test('equal bodies have equal tags, and If-None-Match is a list', (t) => {
   t.end();
 });
 
-t.test('JSON that is valid and unambiguous is read as JSON.parse reads it', (t) => {
-  fc.assert(
+t.test('JSON that is valid and unambiguous is read as JSON.parse reads it', async (t) => {
+  await fc.assert(
     fc.property(fc.json(), (text) => {
       try {
         return (
@@ -230,7 +227,6 @@ t.test('JSON that is valid and unambiguous is read as JSON.parse reads it', (t) 
   for (const text of ['{"a":1,"a":1}', '[[{"x":[],"x":[]}]]', '{"a":1 , "\\u0061" : 2}']) {
     throwsWith(t, () => parseJsonBody(Buffer.from(text)), { message: 'body_invalid_json' }, text);
   }
-  t.end();
 });
 
 t.test('a header value with a line break is never written', (t) => {

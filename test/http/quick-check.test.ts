@@ -13,7 +13,7 @@ const values = fc.oneof(
   fc.constantFrom('x'.repeat(256), 'x'.repeat(257), ' Ann ', '\u0000', '', null, {}, []),
 );
 
-t.test('superstruct accepts unchanged every value that the quick check accepts', (t) => {
+t.test('superstruct accepts unchanged every value that the quick check accepts', async (t) => {
   t.comment(`seed ${seed}`);
   let quick = 0;
   for (const route of ROUTES) {
@@ -27,7 +27,10 @@ t.test('superstruct accepts unchanged every value that the quick check accepts',
       .map(([name, value]) =>
         name === '' ? good : Object.fromEntries([...Object.entries(good), [name, value]]),
       );
-    for (const sent of fc.sample(fc.oneof(changed, changed, values), { seed, numRuns: 300 })) {
+    for (const sent of await fc.sample(fc.oneof(changed, changed, values), {
+      seed,
+      numRuns: 300,
+    })) {
       if (!check(sent)) continue;
       quick += 1;
       const [error, valid] = validate(sent, struct, { coerce: true });
@@ -38,5 +41,4 @@ t.test('superstruct accepts unchanged every value that the quick check accepts',
     if (operationId === 'makeDecision') t.ok(check(good), 'the costliest route is fast');
   }
   t.ok(quick > 300, `${quick} took the fast path`);
-  t.end();
 });

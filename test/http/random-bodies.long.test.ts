@@ -85,7 +85,7 @@ for (const route of ROUTES.filter(({ body }) => body !== undefined)) {
     const documented = new Map(problemsOf(route).map((one) => [one.code, statusOf(one)]));
     const seen = new Map<string, number>();
     const bodies = fc.oneof(anyBodies, nearlyGood(route));
-    const property = fc.asyncProperty(bodies, async (body) => {
+    const property = fc.property(bodies, async (body) => {
       const response = await call(front.url, route.method, path, {
         headers: { ...credentialFor(route), 'content-type': 'application/json' },
         body,
@@ -101,9 +101,11 @@ for (const route of ROUTES.filter(({ body }) => body !== undefined)) {
         secretsIn(response.text).length === 0
       );
     });
-    const result = await fc.check(property, { numRuns: BODIES_PER_ROUTE, seed });
-    t.equal(result.failed, false, fc.defaultReportMessage(result) ?? 'none failed');
-    t.equal(result.numRuns, BODIES_PER_ROUTE);
+    await fc.assert(property, { numRuns: BODIES_PER_ROUTE, seed });
+    t.equal(
+      seen.values().reduce((sum, count) => sum + count),
+      BODIES_PER_ROUTE,
+    );
     t.equal((await call(front.url, 'GET', '/healthz')).status, 200);
     t.equal(front.server.snapshot().inFlight, 0, 'nothing is in flight');
     t.comment(JSON.stringify(Object.fromEntries(seen)));

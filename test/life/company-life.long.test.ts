@@ -54,7 +54,7 @@ function* seeds(): Generator<number> {
 }
 
 await t.test('the fixed seeds cover every kind of step', async (t) => {
-  const steps = FIXED_SEEDS.flatMap(drawLife);
+  const steps = (await Promise.all(FIXED_SEEDS.map(drawLife))).flat();
   const words = new Set(steps.flat());
   const variants = ['in-place', 'on-new-disk', 'database', 'export', 'sink', 'with-runaway'];
   const missing = [...Object.keys(STEPS), ...variants].filter((word) => !words.has(word));
@@ -69,7 +69,8 @@ const canRun =
 if (canRun) {
   if (GIVEN_STEPS === undefined) {
     for (const seed of seeds()) {
-      await t.test(`access follows the model, with seed ${seed}`, (t) => live(t, drawLife(seed)));
+      const steps = await drawLife(seed);
+      await t.test(`access follows the model, with seed ${seed}`, (t) => live(t, steps));
     }
   } else {
     await t.test('access follows the model, with the given steps', async (t) => {

@@ -77,6 +77,7 @@ const lives: fc.Arbitrary<Step[]> = fc.gen().map((draw) => {
   return steps;
 });
 
-export function drawLife(seed: number): Step[] {
-  return fc.sample(lives, { seed, numRuns: 1, unbiased: true })[0]!;
+export async function drawLife(seed: number): Promise<Step[]> {
+  const [life] = await fc.sample<Step[]>(lives, { seed, numRuns: 1, plugins: [fc.unbiased()] });
+  return life!;
 }

@@ -245,7 +245,7 @@ t.test('a class gives each request the decision that it would get alone', async 
   let all = 0;
   let alone = 0;
   let refused = 0;
-  for (const { policies, halos, requests, callers } of fc.sample(worlds, {
+  for (const { policies, halos, requests, callers } of await fc.sample(worlds, {
     seed: SEED,
     numRuns: ROUNDS,
   })) {

@@ -104,9 +104,9 @@ function verdict(policy: Policy, { action, resource, context }: Asked): Reported
   return reported(policy.decide({ principal, action, resource, context }, CALLER));
 }
 
-t.test('types are checked regardless of earlier requests', (t) => {
+t.test('types are checked regardless of earlier requests', async (t) => {
   t.comment(`seed ${seed}`);
-  const requests = fc.sample(anyRequest, { seed, numRuns: 2_000 });
+  const requests = await fc.sample(anyRequest, { seed, numRuns: 2_000 });
   const warmed = opened();
   const responses = requests.map((request) => verdict(warmed, request));
   const decided = new Set(responses.map(({ decision, reasons }) => `${decision} ${reasons[0]}`));
@@ -123,7 +123,6 @@ t.test('types are checked regardless of earlier requests', (t) => {
       }
     }
   }
-  t.end();
 });
 
 t.test('a value of the wrong type is denied even after many valid ones', (t) => {

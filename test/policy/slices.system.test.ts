@@ -130,7 +130,10 @@ t.test('a slice decides like the full policy set for any request', async (t) => 
     halos: declared,
     requests: fc.array(request, { minLength: 100, maxLength: 100 }),
   });
-  for (const { policies, halos, requests } of fc.sample(worlds, { seed: SEED, numRuns: ROUNDS })) {
+  for (const { policies, halos, requests } of await fc.sample(worlds, {
+    seed: SEED,
+    numRuns: ROUNDS,
+  })) {
     const checked = checkPolicy([
       { name: 'schema.cedarschema', text: SCHEMA },
       { name: 'p.cedar', text: policies.join('\n') },

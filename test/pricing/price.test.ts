@@ -64,7 +64,7 @@ t.test('no call within the bounds costs more than the maximum', async (t) => {
     cacheWrite1h: tokens,
     output: tokens,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(
       usages,
       tokens,

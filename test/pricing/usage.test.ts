@@ -84,7 +84,7 @@ t.test('zeros, nulls and invalid counts mean that usage is missing', async (t) =
     t.equal(chat(usage), undefined, JSON.stringify(usage));
   }
   t.equal(readUsage('anthropic', { usage: { input_tokens: 0, output_tokens: 0 } }), undefined);
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.jsonValue(),
       fc.constantFrom<Dialect>('openai', 'anthropic'),

@@ -20,11 +20,7 @@ t.test('any value is read back, whatever was read before', async (t) => {
   }));
   const isReadBack = (given: unknown, indent: number) =>
     JSON.stringify(fromJson(JSON.stringify(given, null, indent))) === JSON.stringify(given);
-  const { failed, counterexample } = fc.check(fc.property(value, fc.nat(2), isReadBack), {
-    seed,
-    numRuns: 5_000,
-  });
-  t.equal(failed, false, JSON.stringify(counterexample));
+  await t.resolves(fc.assert(fc.property(value, fc.nat(2), isReadBack), { seed, numRuns: 5_000 }));
 });
 
 t.test('an earlier request cannot hide a field of a later one', async (t) => {

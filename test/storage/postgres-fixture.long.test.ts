@@ -24,7 +24,7 @@ async function startHolder(t: Test, environment: NodeJS.ProcessEnv = {}): Promis
   });
   t.teardown(() => child.kill('SIGKILL'));
   const { value } = await createInterface({ input: child.stdout })[Symbol.asyncIterator]().next();
-  return { process: child, ...(JSON.parse(value) as Omit<Holder, 'process'>) };
+  return { process: child, ...(JSON.parse(value!) as Omit<Holder, 'process'>) };
 }
 
 function lives(pid: number): boolean {

@@ -310,7 +310,7 @@ onEachBackend(
   async (one, _two, t) => {
     const { issue } = front(one);
     let delegations = 0;
-    const property = fc.asyncProperty(fc.array(anyExchange, { minLength: 40 }), async (steps) => {
+    const property = fc.property(fc.array(anyExchange, { minLength: 40 }), async (steps) => {
       const held: Record<Agent, string[]> = { planner: [], coder: [], reader: [] };
       for (const { by, subject, actor, recipient, ...requested } of steps) {
         const pick = (at: unknown) => held[by][Number(at) % held[by].length];

@@ -51,10 +51,10 @@ function firstDate({ period, zone, weekStart }: Period, ms: number): string {
   }
 }
 
-t.test('calendar slots are those of local dates, and end when the date does', (t) => {
+t.test('calendar slots are those of local dates, and end when the date does', async (t) => {
   const period = fc.constantFrom(...CALENDAR_PERIODS);
   const budget = fc.record({ period, zone, weekStart });
-  fc.assert(
+  await fc.assert(
     fc.property(budget, atMs, (budget, nowMs) => {
       const slots = slotsAt(budget, nowMs);
       const fromMs = slots.startsAtMs(slots.now);
@@ -85,10 +85,9 @@ t.test('calendar slots are those of local dates, and end when the date does', (t
     return (Number(slots.endsAtMs(slots.now)) - Number(slots.startsAtMs(slots.now))) / HOUR_MS;
   });
   t.strictSame(lengths, [24, 23, 25]);
-  t.end();
 });
 
-t.test('usage counts for the period, plus at most a thirtieth of it', (t) => {
+t.test('usage counts for the period, plus at most a thirtieth of it', async (t) => {
   const lengths = {
     '1m': 60_000,
     '1h': HOUR_MS,
@@ -100,7 +99,7 @@ t.test('usage counts for the period, plus at most a thirtieth of it', (t) => {
   const period = fc.constantFrom(...(Object.keys(lengths) as (keyof typeof lengths)[]));
   /** Pairs of elapsed time, in thousandths of the period, and amount used. */
   const uses = fc.array(fc.tuple(fc.nat(600), fc.nat(9)), { minLength: 1, maxLength: 30 });
-  fc.assert(
+  await fc.assert(
     fc.property(period, uses, (period, uses) => {
       const text = `budgets: [{name: b, unit: tokens, period: ${period}, limit: 50}]`;
       const issues: PolicyIssue[] = [];
@@ -131,5 +130,5 @@ t.test('usage counts for the period, plus at most a thirtieth of it', (t) => {
     }),
     { numRuns: 500 },
   );
-  t.end();
+  t.pass('for random uses');
 });

@@ -145,7 +145,7 @@ t.test('every other byte stays, however the JSON is written', async (t) => {
   /** A text as it stands in a JSON string, with some of its characters escaped. */
   const written = (text: fc.Arbitrary<string>) =>
     fc
-      .tuple(text, fc.infiniteStream(fc.nat(3)))
+      .tuple(text, fc.iterator(fc.nat(3), { minLength: Number.POSITIVE_INFINITY }))
       .map(([value, choices]) =>
         [...value]
           .map((one) =>
@@ -177,7 +177,7 @@ t.test('every other byte stays, however the JSON is written', async (t) => {
     };
     return hide(json((token) => token)).bytes.equals(Buffer.from(json(() => HIDDEN)));
   });
-  fc.assert(property, { numRuns: 300 });
+  await fc.assert(property, { numRuns: 300 });
   t.pass('for 300 random requests');
 });
 

@@ -45,6 +45,6 @@ t.test(
         );
       },
     );
-    t.doesNotThrow(() => fc.assert(drawn));
+    await t.resolves(fc.assert(drawn));
   },
 );

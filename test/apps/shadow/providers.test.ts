@@ -71,7 +71,7 @@ t.test('tool calls are reassembled wherever the response is split', async (t) =>
     function: { name: id, arguments: text },
   }));
   t.strictSame(streamOf(text).toolCalls, expected);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(text.length), (at) => {
       return (
         JSON.stringify(streamOf(text.slice(0, at), text.slice(at)).toolCalls) ===

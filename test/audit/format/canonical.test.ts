@@ -24,7 +24,7 @@ function shuffled(value: unknown): unknown {
 }
 
 t.test('the writer, the verifier and the library serialize any value identically', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(jsonValue, (value) => {
       const text = canonicalJson(value);
       return text === canonicalForm(value, DEPTH_MAX) && text === canonicalize(value);
@@ -34,7 +34,7 @@ t.test('the writer, the verifier and the library serialize any value identically
 });
 
 t.test('canonical JSON parses back to the same value, regardless of key order', async (t) => {
-  fc.assert(
+  await fc.assert(
     fc.property(jsonValue, (value) => {
       const text = canonicalJson(value);
       const back = JSON.parse(text) as JsonValue;

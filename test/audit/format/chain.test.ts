@@ -48,7 +48,7 @@ const eventOf = (data: object): string =>
   );
 
 t.test('a record is canonical, hashed with its prefix and signed over the hash', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(fc.dictionary(fc.string(), fc.jsonValue({ maxDepth: 3 })), (data) => {
       const head = { seq: 6, hash: 'ab'.repeat(32) };
       const record = signRecord(linkEvent(head, eventOf(data), OPTIONS), key);

@@ -35,7 +35,7 @@ const secretName = fc.constantFrom(
 const placeName = fc.stringMatching(/^[a-f]{1,6}$/);
 
 t.test('a listed field is masked at any depth and for any type', async () => {
-  fc.assert(
+  await fc.assert(
     fc.property(
       secretName,
       secretText,

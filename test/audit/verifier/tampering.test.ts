@@ -46,23 +46,19 @@ t.test('no single byte of an export can change without being noticed', async (t)
     return start + Buffer.byteLength(line) + 1;
   }, 0);
   await fc.assert(
-    fc.asyncProperty(
-      fc.nat(bytes.length - 1),
-      fc.integer({ min: 1, max: 255 }),
-      async (at, xor) => {
-        const changed = Buffer.from(bytes);
-        changed[at] = (changed[at] ?? 0) ^ xor;
-        const { status, finding } = await verify(changed);
-        // A changed line break joins two lines or truncates the last. Any other change is reported
-        // at its own record, numbered from the first line's claimed `seq`, which can be anything.
-        const line = starts.findLastIndex((start) => start <= at);
-        const first = changed.toString('latin1', 0, starts[1]);
-        const claimed = Number(/"seq":(\d+),/.exec(first)?.[1] ?? 0);
-        const seq = line === 0 ? claimed : line;
-        const isLast = at === bytes.length - 1;
-        return status !== 'verified' && (isLast || finding?.seq === seq);
-      },
-    ),
+    fc.property(fc.nat(bytes.length - 1), fc.integer({ min: 1, max: 255 }), async (at, xor) => {
+      const changed = Buffer.from(bytes);
+      changed[at] = (changed[at] ?? 0) ^ xor;
+      const { status, finding } = await verify(changed);
+      // A changed line break joins two lines or truncates the last. Any other change is reported
+      // at its own record, numbered from the first line's claimed `seq`, which can be anything.
+      const line = starts.findLastIndex((start) => start <= at);
+      const first = changed.toString('latin1', 0, starts[1]);
+      const claimed = Number(/"seq":(\d+),/.exec(first)?.[1] ?? 0);
+      const seq = line === 0 ? claimed : line;
+      const isLast = at === bytes.length - 1;
+      return status !== 'verified' && (isLast || finding?.seq === seq);
+    }),
     { seed, numRuns: 1500 },
   );
   t.equal((await verify(bytes)).status, 'verified');
@@ -71,7 +67,7 @@ t.test('no single byte of an export can change without being noticed', async (t)
 t.test('any truncated, duplicated, swapped or removed line is located', async (t) => {
   const lines = goodChain().lines;
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.nat(lines.length - 1),
       fc.nat(lines.length - 1),
       fc.constantFrom('remove', 'double', 'swap', 'cut'),
@@ -109,7 +105,7 @@ t.test('an untouched chain always verifies, whatever it contains', async (t) => 
     fc.constant('restore' as const),
   );
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { maxLength: 12 }), fc.nat(11), async (steps, pinAt) => {
+    fc.property(fc.array(step, { maxLength: 12 }), fc.nat(11), async (steps, pinAt) => {
       const chain = new ChainBuilder();
       for (const one of steps) {
         if (one === 'checkpoint') chain.checkpoint();

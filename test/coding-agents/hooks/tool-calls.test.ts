@@ -70,8 +70,7 @@ t.test('adding a command to a list or pipeline never weakens the result', async 
     (steps, added, at) =>
       rank(steps.toSpliced(at, 0, added)) >= Math.max(rank(steps), rank([added])),
   );
-  const { failed, counterexample } = fc.check(property, { seed, numRuns: 600 });
-  t.strictSame({ failed, counterexample }, { failed: false, counterexample: null });
+  await t.resolves(fc.assert(property, { seed, numRuns: 600 }));
 });
 
 t.test('policies see each simple command, its arguments, and what is computed', async (t) => {

@@ -124,7 +124,6 @@ for (const shell of ['posix', 'powershell', 'cmd'] as const) {
         return isAsStrict(shell, statements, [...padded, ...paddingAt(statements.length)], isNamed);
       },
     );
-    const { counterexample, errorInstance } = fc.check(property, { seed: SEED, numRuns: ROUNDS });
-    t.equal(counterexample, null, JSON.stringify(counterexample), { errorInstance });
+    await t.resolves(fc.assert(property, { seed: SEED, numRuns: ROUNDS }));
   });
 }

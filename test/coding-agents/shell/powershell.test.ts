@@ -267,11 +267,7 @@ t.test('any mixture of fragments is read, or rejected for a limit', async (t) =>
       return error instanceof UnusableCall;
     }
   });
-  const { counterexample } = fc.check(property, {
-    seed,
-    numRuns: 300,
-  });
-  t.equal(counterexample, null);
+  await t.resolves(fc.assert(property, { seed, numRuns: 300 }));
 });
 
 t.test('Windows asks before erasing a disk, or deleting .git in any letter case', async (t) => {

@@ -75,7 +75,7 @@ class Conversation {
 async function exercise(listener: Listener, seed: number, dripping: WireClient[]) {
   const conversations: Conversation[] = [];
   const sequences = drawnSequences(fc.constantFrom(...listener.targets));
-  const property = fc.asyncProperty(sequences, endings, async (sequence, ending) => {
+  const property = fc.property(sequences, endings, async (sequence, ending) => {
     const conversation = new Conversation(await WireClient.connect(listener.port));
     conversations.push(conversation);
     await conversation.send(sequence);

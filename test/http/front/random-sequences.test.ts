@@ -199,7 +199,7 @@ for (const seed of seedsOf(Number(process.env['ROUNDS'] ?? 1))) {
       for (const probe of probes) probe.close();
     });
     let compared = 0;
-    const property = fc.asyncProperty(sequences, async (sequence) => {
+    const property = fc.property(sequences, async (sequence) => {
       const seen: object[][] = [];
       for (const [at, { kind }] of fronts.entries()) {
         const client = await WireClient.connect(probes[at]?.port as number);
@@ -213,7 +213,11 @@ for (const seed of seedsOf(Number(process.env['ROUNDS'] ?? 1))) {
       assert.deepEqual(seen[0]?.slice(0, common), seen.at(-1)?.slice(0, common));
       compared += common;
     });
-    await fc.assert(property, { seed, numRuns: SEQUENCES, includeErrorInReport: true });
+    await fc.assert(property, {
+      seed,
+      numRuns: SEQUENCES,
+      plugins: [fc.defaultReporter({ includeErrorInReport: true })],
+    });
     t.ok(compared > SEQUENCES, `${compared} responses were compared`);
     const isQuiet = ({ metrics }: ProbeServer) => metrics.connections + metrics.inFlight === 0;
     await until(() => probes.every(isQuiet), CLOSED_WITHIN_MS).catch(() => undefined);

@@ -57,7 +57,7 @@ t.test('eviction keeps exactly the limit, and a fair share for each caller', asy
       );
     },
   );
-  t.doesNotThrow(() => fc.assert(property));
+  await t.resolves(fc.assert(property));
 });
 
 onEachBackend('neither successes nor a loop displace a denial', WANTED, async (one, _, t) => {

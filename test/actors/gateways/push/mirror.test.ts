@@ -76,7 +76,7 @@ t.test('every gateway converges despite lost and repeated broadcasts', async (t)
     }),
     { maxLength: 30 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(acts, steps, (done, broadcast) => {
       const history = new History(done);
       const last = history.views.length - 1;

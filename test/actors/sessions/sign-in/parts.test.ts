@@ -63,7 +63,7 @@ t.test('a sign-in returns only to a local path or a sibling host', (t) => {
   t.end();
 });
 
-t.test('no spelling of a return URL leads to another origin', (t) => {
+t.test('no spelling of a return URL leads to another origin', async (t) => {
   const part = fc.constantFrom(
     '/',
     '\\',
@@ -79,14 +79,14 @@ t.test('no spelling of a return URL leads to another origin', (t) => {
     'a.b',
   );
   const here = 'https://halo.example.com';
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(part, { maxLength: 8 }), (parts) => {
       const location = returnAddress(parts.join(''), null);
       return /^[!-~]+$/.test(location) && new URL(location, `${here}/auth/x`).origin === here;
     }),
     { numRuns: 20_000 },
   );
-  t.end();
+  t.pass('for 20,000 spellings');
 });
 
 t.test('a sealed value opens only with its key and purpose', (t) => {

@@ -136,7 +136,7 @@ async function apply(change: object): Promise<void> {
 
 t.test('limits agree with admissions, and change only as previewed', async (t) => {
   // The steps build on each other, so a failure is reported without shrinking.
-  const property = fc.asyncProperty(step, async (next: any) => {
+  const property = fc.property(step, async (next: any) => {
     if (next.change) await apply(next.change);
     else
       await admin('PUT', `/budgets/user/limits/${next.raised}`, {

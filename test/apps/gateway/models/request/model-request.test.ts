@@ -63,7 +63,7 @@ t.test('a body that a provider might read differently gets 400', async (t) => {
 t.test('an edit changes one field of any body and nothing else', async (t) => {
   const keys = fc.stringMatching(/^[a-c"\\:,{é]{1,3}$/);
   const bodies = fc.dictionary(keys, fc.jsonValue({ stringUnit: 'grapheme' }));
-  fc.assert(
+  await fc.assert(
     fc.property(bodies, fc.nat(2), (given, indent) => {
       const text = JSON.stringify(given, null, indent);
       const body = new JsonObject(Buffer.from(text));

@@ -14,5 +14,5 @@ t.test('characters beyond ASCII are counted wherever words and blocks split them
       return count === wide.length && wideBytes === Buffer.byteLength(wide.join(''));
     },
   );
-  t.doesNotThrow(() => fc.assert(property, { numRuns: 500 }));
+  await t.resolves(fc.assert(property, { numRuns: 500 }));
 });
