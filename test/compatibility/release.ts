@@ -41,8 +41,8 @@ export class Release {
 
   /** Takes the arguments that `testWithRelease` passes. The compiled sources end with `t`. */
   static async open(t: Test, server: string, commit: string): Promise<Release> {
-    // Inside the checkout, so that the modules find its packages.
-    const folder = mkdtempSync(resolve('dist/releases/sources-'));
+    // Inside the release's build, so that the modules find its packages.
+    const folder = mkdtempSync(resolve('dist/releases', commit, 'sources-'));
     t.teardown(() => rmSync(folder, { recursive: true, force: true }));
     await extractSources(commit, folder);
     const compiled = join(folder, 'dist/src');
@@ -53,7 +53,7 @@ export class Release {
       outdir: compiled,
       format: 'esm',
       banner: { js: DEFINE_REQUIRE },
-      target: 'node20',
+      target: 'node26',
       logLevel: 'error',
     });
     if (existsSync(join(folder, PLUGIN_SCRIPT)))

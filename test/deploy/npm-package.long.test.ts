@@ -12,6 +12,7 @@ import { matches } from '../fixtures/match.js';
 import { openDatabases } from '../fixtures/postgres/database.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
 import { NewSetup } from '../fixtures/programs/new-setup.js';
+import { NPM_ENVIRONMENT } from '../fixtures/programs/npm.js';
 
 const INSTALLED_MB_MAX = 100;
 /** The SDK has about 70 modules, and each program or thread has one that loads its bundle. */
@@ -24,11 +25,8 @@ t.teardown(() => databases.stop());
 const folder = mkdtempSync(join(tmpdir(), 'halos-package-'));
 t.teardown(() => rmSync(folder, { recursive: true }));
 
-/** The runner drops `NODE_EXTRA_CA_CERTS`, so npm reaches a registry with the system's CAs. */
-const env = { ...process.env, NODE_OPTIONS: '--use-openssl-ca' };
-
 function run(program: string, args: readonly string[], cwd = '.'): string {
-  return execFileSync(program, args, { cwd, env, encoding: 'utf8', stdio: 'pipe' });
+  return execFileSync(program, args, { cwd, env: NPM_ENVIRONMENT, encoding: 'utf8', stdio: 'pipe' });
 }
 
 const packed = run('npm', ['pack', '--ignore-scripts', '--json', '--pack-destination', folder]);
