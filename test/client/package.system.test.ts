@@ -6,7 +6,8 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { build, type Format } from 'esbuild';
 import t, { type Test } from 'tap';
-import ts from 'typescript';
+import { ModuleKind, ModuleResolutionKind } from 'typescript-native/sync';
+import { compile, compiler, errorsOf } from '../fixtures/compiler.js';
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
 const MODULES = join(ROOT, 'node_modules');
@@ -27,19 +28,24 @@ function project(t: Test): string {
 }
 
 t.test('its types are found with every module resolution mode', async (t) => {
-  const from = join(project(t), 'gateway.ts');
-  const { Node10, Bundler, NodeNext } = ts.ModuleResolutionKind;
-  for (const moduleResolution of [Node10, Bundler, NodeNext]) {
-    const options = { moduleResolution, module: ts.ModuleKind.ESNext };
-    const { resolvedModule } = ts.resolveModuleName('halos/gateway', from, options, ts.sys);
-    const expected = join(ROOT, 'dist/src/client/gateway.d.ts');
-    t.equal(resolvedModule?.resolvedFileName, expected, ts.ModuleResolutionKind[moduleResolution]);
+  const folder = project(t);
+  const { Bundler, NodeNext } = ModuleResolutionKind;
+  const modes = {
+    // The compiler no longer has `node10`, which differs from `bundler` by ignoring `exports`.
+    node10: { moduleResolution: Bundler, resolvePackageJsonExports: false },
+    bundler: { moduleResolution: Bundler },
+    nodenext: { moduleResolution: NodeNext },
+  };
+  for (const [mode, options] of Object.entries(modes)) {
+    using resolver = compiler().createModuleResolver({ module: ModuleKind.ESNext, ...options });
+    const { resolvedModule } = resolver.resolveModuleName('halos/gateway', folder);
+    t.equal(resolvedModule?.resolvedFileName, join(ROOT, 'dist/src/client/gateway.d.ts'), mode);
   }
 });
 
 t.test('a project with default settings and no Node types compiles', async (t) => {
-  const program = ts.createProgram([join(project(t), 'gateway.ts')], { noEmit: true });
-  const errors = ts.getPreEmitDiagnostics(program).map(({ messageText }) => messageText);
+  using compilation = compile([join(project(t), 'gateway.ts')], { noEmit: true });
+  const errors = errorsOf(compilation.program).map(({ text }) => text);
   t.strictSame(errors, []);
 });
 

@@ -1,6 +1,5 @@
 /** House rules that keep what differs between coding agents in their adapters. */
-import ts = require('typescript');
-
+import * as ts from 'typescript-native/ast';
 import { CODING_AGENTS } from '#coding-agents/names.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { importsOf } from './imports.js';
@@ -67,7 +66,7 @@ const NAMING_KINDS = [
 
 /** A string counts only if it is the whole name or title, so that messages can mention an agent. */
 function agentNamedBy(node: ts.Node): string | undefined {
-  if (ts.isStringLiteralLike(node)) {
+  if (ts.isStringLiteralLikeNode(node)) {
     return CODING_AGENTS.find((agent) => [agent, PRODUCTS[agent].title].includes(node.text));
   }
   if (!ts.isIdentifier(node) && !ts.isRegularExpressionLiteral(node)) return undefined;

@@ -1,9 +1,7 @@
 /** House rules that keep tests on Node as it is shipped: no replaced functions, no V8 flags. */
 import { execFileSync } from 'node:child_process';
 import { isBuiltin } from 'node:module';
-
-import ts = require('typescript');
-
+import * as ts from 'typescript-native/ast';
 import {
   lineOf,
   parseUnit,
@@ -43,7 +41,7 @@ const applies = ({ path }: SourceUnit): boolean =>
 
 /** The text of a string or template, with a placeholder for each substitution. */
 function textOf(node: ts.Node): string | undefined {
-  if (ts.isStringLiteralLike(node)) return node.text;
+  if (ts.isStringLiteralLikeNode(node)) return node.text;
   if (!ts.isTemplateExpression(node)) return undefined;
   return [node.head, ...node.templateSpans.map((span) => span.literal)]
     .map(({ text }) => text)
@@ -64,7 +62,7 @@ function declarationOf(use: ts.Identifier): ts.Node | undefined {
     const { parent } = node;
     const declares =
       ts.isVariableDeclaration(parent) ||
-      ts.isParameter(parent) ||
+      ts.isParameterDeclaration(parent) ||
       ts.isBindingElement(parent) ||
       ts.isImportClause(parent) ||
       ts.isImportSpecifier(parent) ||
@@ -92,9 +90,9 @@ function declaredPath(declaration: ts.Node): string | undefined {
   }
   if (ts.isBindingElement(declaration)) {
     const owner = declaredPath(declaration.parent.parent);
-    return owner && `${owner}.${(declaration.propertyName ?? declaration.name).getText()}`;
+    return owner && `${owner}.${(declaration.propertyName ?? declaration.name)?.getText()}`;
   }
-  const isConstant = ts.getCombinedNodeFlags(declaration) & ts.NodeFlags.Const;
+  const isConstant = declaration.parent.flags & ts.NodeFlags.Const;
   const value = ts.isVariableDeclaration(declaration) && isConstant && declaration.initializer;
   return value ? nodePath(value) : undefined;
 }
@@ -137,7 +135,7 @@ function replacedBy(node: ts.Node): string | undefined {
   if (REPLACERS.test(called)) return 'a built-in module';
   const [first, second] = node.arguments;
   if (/\.mock(Import|Require)$/.test(called) && second && ts.isObjectLiteralExpression(second)) {
-    return second.properties.map(({ name }) => builtinNamed(name)).find(Boolean);
+    return second.properties.map((one) => builtinNamed(ts.getNameOfDeclaration(one))).find(Boolean);
   }
   const owner = first && MUTATORS.some((one) => one.test(called)) ? nodePath(first) : undefined;
   return owner && `${owner}.*`;

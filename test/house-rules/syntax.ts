@@ -1,6 +1,5 @@
 /** House rules about the language: types, exports, injected time. */
-import ts = require('typescript');
-
+import * as ts from 'typescript-native/ast';
 import { lineOf, type SourceUnit, type UnitRule, type Violation, walk } from './source.js';
 
 const isTest = (unit: SourceUnit): boolean => unit.path.startsWith('test/');
@@ -40,8 +39,10 @@ const noDefiniteAssignment = nodeRule(
   outsideTests,
   [ts.SyntaxKind.PropertyDeclaration, ts.SyntaxKind.VariableDeclaration],
   (node) => {
-    const isDeclaration = ts.isPropertyDeclaration(node) || ts.isVariableDeclaration(node);
-    return isDeclaration && node.exclamationToken ? 'give it a value instead of `!`' : undefined;
+    const isAsserted = ts.isPropertyDeclaration(node)
+      ? node.postfixToken?.kind === ts.SyntaxKind.ExclamationToken
+      : ts.isVariableDeclaration(node) && node.exclamationToken !== undefined;
+    return isAsserted ? 'give it a value instead of `!`' : undefined;
   },
 );
 
@@ -154,29 +155,24 @@ function isMemberOrDeclaredName(node: ts.Identifier): boolean {
   const names =
     ts.isPropertyAssignment(parent) ||
     ts.isMethodDeclaration(parent) ||
-    ts.isMethodSignature(parent) ||
-    ts.isPropertySignature(parent) ||
+    ts.isMethodSignatureDeclaration(parent) ||
+    ts.isPropertySignatureDeclaration(parent) ||
     ts.isPropertyDeclaration(parent) ||
-    ts.isParameter(parent);
+    ts.isParameterDeclaration(parent);
   return names && parent.name === node;
 }
 
-function isExported(node: ts.Node): boolean {
-  return (
-    ts.canHaveModifiers(node) &&
-    (ts.getModifiers(node)?.some((one) => one.kind === ts.SyntaxKind.ExportKeyword) ?? false)
-  );
+function hasModifier(node: ts.Node, kind: ts.SyntaxKind): boolean {
+  return node.getModifiers()?.some((one) => one.kind === kind) ?? false;
 }
 
-function isHidden(member: ts.ClassElement): boolean {
-  if (member.name !== undefined && ts.isPrivateIdentifier(member.name)) return true;
-  if (!ts.canHaveModifiers(member)) return false;
-  return ts.getModifiers(member)?.some((one) => one.kind === ts.SyntaxKind.PrivateKeyword) ?? false;
+function isHidden(member: ts.MethodDeclaration | ts.GetAccessorDeclaration): boolean {
+  return ts.isPrivateIdentifier(member.name) || hasModifier(member, ts.SyntaxKind.PrivateKeyword);
 }
 
 /** A module's exported functions, exported arrow functions, and members of exported classes. */
 function exportedFunctions(statement: ts.Statement): ts.SignatureDeclaration[] {
-  if (!isExported(statement)) return [];
+  if (!hasModifier(statement, ts.SyntaxKind.ExportKeyword)) return [];
   if (ts.isFunctionDeclaration(statement)) return [statement];
   if (ts.isVariableStatement(statement)) {
     return statement.declarationList.declarations.flatMap(({ initializer, type }) => {
@@ -193,9 +189,9 @@ function exportedFunctions(statement: ts.Statement): ts.SignatureDeclaration[] {
 }
 
 /** The inferred type of a route is what the compiler checks its callers against. */
-function returnsRoutes({ path }: SourceUnit, given: ts.Node): boolean {
+function returnsRoutes({ path }: SourceUnit, given: ts.SignatureDeclaration): boolean {
   const named = ts.isVariableDeclaration(given.parent) ? given.parent : given;
-  const name = (named as ts.NamedDeclaration).name?.getText() ?? '';
+  const name = ts.getNameOfDeclaration(named)?.getText() ?? '';
   return /routes?\.ts$/.test(path) && /Routes?$/.test(name);
 }
 

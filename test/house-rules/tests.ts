@@ -1,6 +1,5 @@
 /** House rules about tests: unique names, exact assertions, and no timeouts. */
-import ts = require('typescript');
-
+import * as ts from 'typescript-native/ast';
 import {
   lineOf,
   type SourceUnit,
@@ -27,7 +26,7 @@ function testsOf(unit: SourceUnit): NamedTest[] {
   walk(unit.tree, [ts.SyntaxKind.CallExpression], (node) => {
     if (!ts.isCallExpression(node)) return;
     const [name] = node.arguments;
-    if (name === undefined || !ts.isStringLiteralLike(name)) return;
+    if (name === undefined || !ts.isStringLiteralLikeNode(name)) return;
     const { expression } = node;
     const called = ts.isPropertyAccessExpression(expression) ? expression.name : expression;
     if (!ts.isIdentifier(called) || called.text !== 'test') return;
@@ -101,7 +100,7 @@ function isUnambiguous(method: string, pattern: ts.Expression): boolean {
   if (ts.isRegularExpressionLiteral(pattern) || /^(new RegExp|containing)\(/.test(text))
     return true;
   // These two also take an error class, or the assertion's own message.
-  const isMessage = ts.isStringLiteralLike(pattern) || ts.isTemplateExpression(pattern);
+  const isMessage = ts.isStringLiteralLikeNode(pattern) || ts.isTemplateExpression(pattern);
   return /(rejects|throws)$/.test(method) && (isMessage || /^\w*Error$/.test(text));
 }
 

@@ -1,6 +1,6 @@
 /** House rules about sizes, names, comments, and the hosts, paths and pages that files mention. */
-import ts = require('typescript');
-
+import * as ts from 'typescript-native/ast';
+import { hasSyntaxErrors, parse } from '../fixtures/compiler.js';
 import {
   commentsOf,
   kindsBetween,
@@ -175,12 +175,10 @@ function looksLikeCode(text: string): boolean {
   if (!/[;{}()=]/.test(text)) return false;
   const closed = text.endsWith('{') ? `${text}}` : text;
   const wrapped = `async function example() {\n${closed}\n}`;
-  const tree = ts.createSourceFile('comment.ts', wrapped, ts.ScriptTarget.ES2022, true);
-  const { parseDiagnostics } = tree as ts.SourceFile & { parseDiagnostics?: readonly unknown[] };
-  const [outer] = tree.statements;
-  if (parseDiagnostics?.length !== 0 || tree.statements.length !== 1) return false;
-  if (outer === undefined || !ts.isFunctionDeclaration(outer)) return false;
-  return outer.body?.statements.some((statement) => isRealStatement(statement, text)) ?? false;
+  const [outer, ...others] = parse('comment.ts', wrapped).statements;
+  if (outer === undefined || others.length > 0 || !ts.isFunctionDeclaration(outer)) return false;
+  const hasEffect = outer.body?.statements.some((statement) => isRealStatement(statement, text));
+  return hasEffect === true && !hasSyntaxErrors(wrapped);
 }
 
 function isRealStatement(statement: ts.Statement, text: string): boolean {

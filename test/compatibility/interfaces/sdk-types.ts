@@ -1,5 +1,7 @@
 /** Compares two declaration files, with every type that their exports reach. */
-import ts from 'typescript';
+import type { ParameterDeclaration } from 'typescript-native/ast';
+import * as ts from 'typescript-native/sync';
+import { compile } from '../../fixtures/compiler.js';
 
 /** A program passes inputs to the SDK and reads its outputs, so opposite changes break it. */
 type Direction = 'input' | 'output' | 'unknown';
@@ -8,12 +10,12 @@ const OPPOSITE = { input: 'output', output: 'input', unknown: 'unknown' } as con
 
 /** The changes that would keep a program which uses `released` from compiling. */
 export function typeBreaks(released: string, current: string): string[] {
-  const program = ts.createProgram([released, current], {
+  using compilation = compile([released, current], {
     module: ts.ModuleKind.NodeNext,
     strict: true,
     types: ['node'],
   });
-  const comparison = new TypeComparison(program);
+  const comparison = new TypeComparison(compilation.checker);
   const now = comparison.exportsOf(current);
   return [...comparison.exportsOf(released)].flatMap(([name, before]) =>
     comparison.breaks(name, before, now.get(name), 'unknown'),
@@ -21,17 +23,14 @@ export function typeBreaks(released: string, current: string): string[] {
 }
 
 class TypeComparison {
-  private readonly checker: ts.TypeChecker;
   /** The released types that are being compared, because a type can contain itself. */
   private readonly entered = new Set<ts.Type>();
 
-  constructor(private readonly program: ts.Program) {
-    this.checker = program.getTypeChecker();
-  }
+  constructor(private readonly checker: ts.Checker) {}
 
   exportsOf(file: string): Map<string, ts.Type> {
     const { checker } = this;
-    const module = checker.getSymbolAtLocation(this.program.getSourceFile(file)!)!;
+    const module = checker.getSymbolOfSourceFile(file)!;
     return new Map(
       checker.getExportsOfModule(module).map((one) => {
         const symbol = one.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(one) : one;
@@ -73,7 +72,7 @@ class TypeComparison {
         ...this.signatureBreaks(path, before, now, direction),
       ];
     }
-    if (before.symbol !== now.symbol) return changed;
+    if (before.getSymbol() !== now.getSymbol()) return changed;
     const typeArguments = this.typeArgumentsOf(now);
     return this.typeArgumentsOf(before).flatMap((one, at) =>
       this.breaks(path, one, typeArguments[at], direction),
@@ -81,14 +80,14 @@ class TypeComparison {
   }
 
   /** Such as `Promise` and arrays, of which only the type arguments can change. */
-  private isFromLibrary({ symbol }: ts.Type): boolean {
-    const file = symbol?.declarations?.[0]?.getSourceFile().fileName ?? '';
-    return file.includes('/node_modules/') && !symbol.name.startsWith('__');
+  private isFromLibrary(type: ts.Type): boolean {
+    const symbol = type.getSymbol();
+    if (symbol === undefined || symbol.name.startsWith('__')) return false;
+    return symbol.declarations[0]?.path.includes('/node_modules/') ?? false;
   }
 
   private typeArgumentsOf(type: ts.Type): readonly ts.Type[] {
-    const isGeneric = (type as ts.ObjectType).objectFlags & ts.ObjectFlags.Reference;
-    return isGeneric ? this.checker.getTypeArguments(type as ts.TypeReference) : [];
+    return type.isTypeReference() ? this.checker.getTypeArguments(type) : [];
   }
 
   private propertyBreaks(
@@ -122,8 +121,9 @@ class TypeComparison {
     return before.getCallSignatures().flatMap((signature, overload) => {
       const other = now.getCallSignatures()[overload];
       if (other === undefined) return `${path} cannot be called`;
-      const parameters = signature.parameters.flatMap((one, at) => {
-        const type = other.parameters[at] && this.checker.getTypeOfSymbol(other.parameters[at]);
+      const parameters = signature.getParameters().flatMap((one, at) => {
+        const parameter = other.getParameters()[at];
+        const type = parameter && this.checker.getTypeOfSymbol(parameter);
         const released = this.checker.getTypeOfSymbol(one);
         return this.breaks(`${path}(${one.name})`, released, type, OPPOSITE[ofResult]);
       });
@@ -140,16 +140,18 @@ class TypeComparison {
     });
   }
 
-  private argumentsMinOf({ parameters }: ts.Signature): number {
-    return parameters.filter(
-      ({ valueDeclaration }) =>
-        !this.checker.isOptionalParameter(valueDeclaration as ts.ParameterDeclaration),
-    ).length;
+  private argumentsMinOf(signature: ts.Signature): number {
+    return signature
+      .getParameters()
+      .filter(
+        ({ valueDeclaration }) =>
+          !this.checker.isOptionalParameter(valueDeclaration?.resolve() as ParameterDeclaration),
+      ).length;
   }
 }
 
 function membersOf(type: ts.Type): readonly ts.Type[] {
-  return type.isUnion() ? type.types : [type];
+  return type.isUnionType() ? type.getTypes() : [type];
 }
 
 function isObject(type: ts.Type): boolean {

@@ -1,5 +1,5 @@
 /** What coverage counts. Code outside functions runs on import, and so shows nothing. */
-import ts from 'typescript';
+import * as ts from 'typescript-native/ast';
 import type { SourceUnit } from '../../house-rules/source.js';
 
 export interface Statement {
@@ -14,7 +14,8 @@ const COUNTED = [
   ts.isIfStatement,
   ts.isReturnStatement,
   ts.isThrowStatement,
-  ts.isBreakOrContinueStatement,
+  ts.isBreakStatement,
+  ts.isContinueStatement,
 ];
 
 /** The statements in functions, and both arms of each conditional expression there. */
