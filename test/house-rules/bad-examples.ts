@@ -18,6 +18,9 @@ const testFile = (text: string, path = 'test/example.test.ts'): Example => ({ pa
 const actorFolder = (...names: string[]): Example[] =>
   names.map((name) => ({ path: `src/actors/devices/${name}.ts`, text: '' }));
 const inActor = (text: string): Example[] => src(text, 'src/actors/devices/actor.ts');
+const withFastCheck = (text: string): Example[] => [
+  testFile(`import * as fc from 'fast-check';\n${text}`),
+];
 const many = (count: number, line: string): string => `${line}\n`.repeat(count);
 
 const sizes: RuleExamples[] = [
@@ -354,6 +357,32 @@ const tests: RuleExamples[] = [
     rule: 'strict-equality',
     bad: [[testFile('t.same(count, 0);')], [testFile('site.t.notSame(list, []);')]],
     good: [[testFile('t.strictSame(count, 0); t.strictNotSame(list, []);')]],
+  },
+  {
+    rule: 'awaited-properties',
+    bad: [
+      withFastCheck("t.test('x', async () => { fc.assert(property); });"),
+      withFastCheck('t.doesNotThrow(() => fc.assert(property));'),
+      withFastCheck('t.doesNotThrow(async () => { await fc.assert(property); });'),
+      withFastCheck('t.resolves(fc.assert(property));'),
+      withFastCheck('await t.ok(fc.assert(property));'),
+      withFastCheck('void fc.assert(property);'),
+      withFastCheck('function holds() { return fc.assert(property); }'),
+      withFastCheck('const values = fc.sample(fc.nat());'),
+      withFastCheck('t.notOk((fc.check(property) as Details).failed);'),
+      withFastCheck('await run(fc.assert);'),
+      withFastCheck('const { assert } = fc;'),
+      [testFile("import { assert } from 'fast-check';")],
+      [testFile("import * as check from 'fast-check';")],
+      [testFile("const check = await import('fast-check');")],
+    ],
+    good: [
+      withFastCheck('await fc.assert(fc.property(fc.nat(), holds));'),
+      withFastCheck('await t.resolves(fc.assert(property));'),
+      withFastCheck('const [first] = await fc.sample(fc.nat());'),
+      withFastCheck('const numbers: fc.Arbitrary<number> = fc.nat();'),
+      [testFile("import type { Arbitrary } from 'fast-check';")],
+    ],
   },
   {
     rule: 'no-file-timeouts',

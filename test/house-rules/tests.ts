@@ -1,5 +1,6 @@
-/** House rules about tests: unique names, exact assertions, and no timeouts. */
+/** House rules about tests: unique names, exact assertions, awaited properties, no timeouts. */
 import * as ts from 'typescript-native/ast';
+import { importsOf } from './imports.js';
 import {
   lineOf,
   type SourceUnit,
@@ -120,6 +121,68 @@ const exactMatches: UnitRule = {
   },
 };
 
-export const testNameRules: readonly UnitRule[] = [noFileTimeouts, exactMatches, strictEquality];
+/** The functions of fast-check that return a promise. */
+const PROPERTY_RUNNERS = new Set([
+  'assert',
+  'check',
+  'sample',
+  'statistics',
+  'asyncModelRun',
+  'scheduledModelRun',
+]);
+
+/** The only import that lets the rule find every use of fast-check by its name. */
+const FAST_CHECK_IMPORT = /^import (\* as fc|type .*) from /s;
+
+/** Assertions that call a function, and ignore the promise that it returns. */
+const SYNCHRONOUS_ASSERTIONS = /\.(doesNotThrow|throws)$/;
+/** Assertions that wait for a promise. */
+const PROMISE_ASSERTIONS = /\.(resolves|rejects)$/;
+
+const isCallOf = (names: RegExp, node: ts.Node): boolean =>
+  ts.isCallExpression(node) && names.test(node.expression.getText());
+
+/** Returning the promise does not count, because the rule cannot see whether a caller awaits it. */
+function isAwaitedCall(callee: ts.Node): boolean {
+  const call = callee.parent;
+  if (!ts.isCallExpression(call) || call.expression !== callee) return false;
+  if (ts.findAncestor(call, (node) => isCallOf(SYNCHRONOUS_ASSERTIONS, node))) return false;
+  const promise = isCallOf(PROMISE_ASSERTIONS, call.parent) ? call.parent : call;
+  return ts.isAwaitExpression(promise.parent);
+}
+
+/** What is wrong with an import of fast-check, or with a use of the name `fc`. */
+function propertyFault(node: ts.Node): string | undefined {
+  if (ts.isStringLiteral(node)) {
+    const isHidden = node.text === 'fast-check' && !FAST_CHECK_IMPORT.test(node.parent.getText());
+    return isHidden ? "write import * as fc from 'fast-check'" : undefined;
+  }
+  if (!ts.isIdentifier(node) || node.text !== 'fc') return undefined;
+  const { parent } = node;
+  if (ts.isNamespaceImport(parent) || ts.isQualifiedName(parent)) return undefined;
+  if (!ts.isPropertyAccessExpression(parent)) return 'use fast-check only as fc.NAME';
+  if (!PROPERTY_RUNNERS.has(parent.name.text) || isAwaitedCall(parent)) return undefined;
+  return `write await ${parent.getText()}(…), or the test passes before its property has run`;
+}
+
+const awaitedProperties: UnitRule = {
+  name: 'awaited-properties',
+  check: (unit) => {
+    const found: Violation[] = [];
+    if (!importsOf(unit).some(({ library }) => library === 'fast-check')) return found;
+    walk(unit.tree, [ts.SyntaxKind.StringLiteral, ts.SyntaxKind.Identifier], (node) => {
+      const message = propertyFault(node);
+      if (message !== undefined) found.push({ path: unit.path, line: lineOf(unit, node), message });
+    });
+    return found;
+  },
+};
+
+export const testNameRules: readonly UnitRule[] = [
+  noFileTimeouts,
+  exactMatches,
+  strictEquality,
+  awaitedProperties,
+];
 
 export const testNameTreeRules: readonly TreeRule[] = [uniqueTestNames];
