@@ -126,10 +126,9 @@ has_no_install_warnings() {
   ! grep -aE 'EBADENGINE|allow-scripts|ERESOLVE' "$1"
 }
 
-# test_as_newcomer FRONT MAJOR: `npm ci`, then the quick and the slow files. They run on a copy of
-# the sources, as an ordinary user and in a path with a space.
+# `npm ci`, then the quick and the slow files. They run on a copy of the sources, as an ordinary
+# user and in a path with a space.
 test_as_newcomer() (
-  use_node "$1" "$2"
   local home
   home=$(mktemp -d "$tools/new user.XXXXXX")
   trap 'rm -rf "$home"' EXIT
@@ -155,11 +154,9 @@ run_tests() {
   node dist/test/run.js "$@" --shard="${SHARD:-1/1}" ${RESUME_DIR:+"--resume=$RESUME_DIR"} "${folders[@]}"
 }
 
-# system_tests FRONT MAJOR ARGUMENT…: the test runner, with the programs of the system tests.
+# system_tests ARGUMENT…: the test runner, with the programs of the system tests.
 system_tests() {
   install_system_test_programs
-  use_node "$1" "$2"
-  shift 2
   build --all
   run_tests "$@"
 }

@@ -12,10 +12,10 @@ updates:
       compatible:
         update-types: [minor, patch]
     ignore:
-      # The types are those of the oldest supported Node.
+      # The types are those of the required Node.
       - dependency-name: "@types/node"
         update-types: ["version-update:semver-major"]
-      # Its binaries are pinned in scripts/native-files.sha256, and need a review.
+      # Its binaries are pinned in scripts/native-binaries.mjs, and need a review.
       - dependency-name: uWebSockets.js
 
   - package-ecosystem: github-actions

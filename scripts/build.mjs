@@ -29,6 +29,7 @@ const BUNDLE_SOURCES = [
   'package.json',
   'package-lock.json',
   INSTALLED,
+  'node_modules/@uwsjs',
   'tsconfig.json',
   'scripts',
   'src',

@@ -21,7 +21,7 @@ import { isBasic, listTestFiles, readSelection, suiteOf } from './runner/selecti
 
 const folder = fileURLToPath(new URL('./', import.meta.url));
 const selection = readSelection(process.argv.slice(2));
-checkFront(process.env['EXPECTED_FRONT']);
+checkFront();
 const jobs = planJobs(selection);
 const names = [...new Set(jobs.flatMap((job) => job.files))];
 // A mistyped word must not pass because another word has selected files.

@@ -20,8 +20,8 @@ jobs:
           - { steps: run system, shard: 1/3 }
           - { steps: run system, shard: 2/3 }
           - { steps: run system, shard: 3/3 }
-          - steps: run http-24 http-20
-          - steps: long native-24
+          - steps: run portable load
+          - steps: long newcomer
     runs-on: ubuntu-latest
     # The scripts expect root on Debian 12.
     container: node:26-bookworm
@@ -45,14 +45,13 @@ jobs:
       fail-fast: false
       matrix:
         os: [ubuntu-latest, macos-latest]
-        node: [20, 22, 24, 26]
     runs-on: ${{ matrix.os }}
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v7
         with:
-          node-version: ${{ matrix.node }}
+          node-version: 26
       # The tests download PostgreSQL with it.
       - uses: mamba-org/setup-micromamba@v3
         with:

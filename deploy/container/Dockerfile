@@ -17,7 +17,7 @@
 #     --server-url https://halos.example.com --usage-dir /var/lib/halos
 # Run a halo-shadow worker: `halos halo-shadow serve …` with `--listen 0.0.0.0:8090`.
 
-FROM node:24-trixie-slim AS build
+FROM node:26-trixie-slim AS build
 WORKDIR /src
 COPY package.json package-lock.json .npmrc ./
 # Skip install scripts, which would build the test tooling.
@@ -31,7 +31,7 @@ COPY deploy/container ./deploy/container
 # CI checks types, so skip that here for a faster build.
 RUN npm run build -- --noCheck && deploy/container/prepare /opt/halos
 
-FROM node:24-trixie-slim
+FROM node:26-trixie-slim
 ENV NODE_ENV=production \
     PATH=/opt/halos/bin:$PATH \
     HALO_LISTEN=0.0.0.0:8080 \

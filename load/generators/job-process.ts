@@ -2,10 +2,14 @@
 import type { ChildProcess } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { endChild, spawnTracked } from '../harness/child-processes.js';
-import { generatorFlags } from '../harness/node-flags.js';
 
 /** Short, because a process that has returned its result has no state to save. */
 const STOP_GRACE_MS = 2_000;
+/**
+ * A generator may have only one core for all its threads. Garbage collections must be rare and need
+ * few helper threads, or received responses wait for them and appear slow.
+ */
+export const GENERATOR_FLAGS = ['--max-semi-space-size=64', '--v8-pool-size=1'];
 
 export interface JobSpec<Job> {
   /** The compiled script's path, relative to this file. */
@@ -35,7 +39,7 @@ export class JobWorker<Job, Result> {
     const [command, ...args] = [
       ...(cores === undefined ? [] : ['taskset', '--cpu-list', cores]),
       process.execPath,
-      ...generatorFlags(),
+      ...GENERATOR_FLAGS,
       file,
     ];
     this.child = spawnTracked(command ?? '', args, {

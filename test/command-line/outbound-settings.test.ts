@@ -1,4 +1,5 @@
 /** The options for a proxy and a private CA, and their files as people save them. */
+import { execFileSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -7,7 +8,6 @@ import t from 'tap';
 import { readCaFile } from '#command-line/files/ca-file.js';
 import { outboundOptionsIn, type Variables } from '#command-line/options/outbound-options.js';
 import { openOutboundFrom, readOutboundSettings } from '#command-line/options/outbound-settings.js';
-import { trustedCertificates } from '#http/outbound/trust.js';
 import { newAuthority } from '../fixtures/http/certificate.js';
 import { CompanyNetwork, PROXY_KEY } from '../fixtures/http/company-network.js';
 import { matches, rejectsWith, throwsWith } from '../fixtures/match.js';
@@ -53,15 +53,23 @@ t.test('a CA file is read in every common form, or the error names the cause', a
 
 t.test('a private CA adds to the public roots and to NODE_EXTRA_CA_CERTS', async (t) => {
   const folder = t.testdir({ own: pem, extra: second });
-  const { ca = [] } = await settingsOf({
-    HALO_OUTBOUND_CA_FILE: join(folder, 'own'),
-    NODE_EXTRA_CA_CERTS: join(folder, 'extra'),
-  });
-  const trusted = new Set(trustedCertificates(ca));
-  t.strictSame(
-    [pem, second, ...rootCertificates].filter((one) => !trusted.has(one)),
-    [],
-  );
+  const { ca } = await settingsOf({ HALO_OUTBOUND_CA_FILE: join(folder, 'own') });
+  // Node reads the variable only when it starts.
+  const script = `import { trustedCertificates } from '${import.meta.resolve('#http/outbound/trust.js')}';
+    console.log(JSON.stringify(trustedCertificates(${JSON.stringify(ca)})));`;
+  for (const flags of [[], ['--use-openssl-ca']]) {
+    const output = execFileSync(process.execPath, [...flags, '--input-type=module'], {
+      env: { NODE_EXTRA_CA_CERTS: join(folder, 'extra') },
+      input: script,
+      encoding: 'utf8',
+    });
+    const trusted = new Set((JSON.parse(output) as string[]).map((one) => one.trim()));
+    t.strictSame(
+      [pem, second, ...rootCertificates].filter((one) => !trusted.has(one.trim())),
+      [],
+      flags.join(),
+    );
+  }
 });
 
 t.test('HTTPS_PROXY selects no proxy, and errors say so without its value', async (t) => {

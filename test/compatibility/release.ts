@@ -1,6 +1,7 @@
 /** A release under test: its programs, its place in the history, and its unbundled modules. */
 import { execFile, spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { dirname, join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
@@ -75,6 +76,11 @@ export class Release {
 
   program(name: string): string {
     return join(this.programs, `${name}.js`);
+  }
+
+  /** Loads the release's own version of a package. */
+  require(name: string): any {
+    return createRequire(join(this.checkout, 'package.json'))(name);
   }
 
   /** Finds an export by its name, because files move. Undefined if the release lacks it. */

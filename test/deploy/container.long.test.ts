@@ -94,11 +94,11 @@ const served = (data: string): string[] => [
   '127.0.0.1:0',
 ];
 
-t.test('the image is based on a Node 24 tag and runs as an unprivileged user', async (t) => {
+t.test('the image is based on a Node 26 tag and runs as an unprivileged user', async (t) => {
   const [build = [], final = []] = dockerfileStages();
   t.equal(dockerfileStages().length, 2);
-  matches(t, build[0], { name: 'FROM', text: 'node:24-trixie-slim AS build' });
-  matches(t, final[0], { name: 'FROM', text: 'node:24-trixie-slim' });
+  matches(t, build[0], { name: 'FROM', text: 'node:26-trixie-slim AS build' });
+  matches(t, final[0], { name: 'FROM', text: 'node:26-trixie-slim' });
   matches(t, instructions('USER'), [/^[1-9]\d*:[1-9]\d*$/], 'a numeric non-root user');
   t.strictSame(instructions('STOPSIGNAL'), ['SIGTERM']);
   t.strictSame(instructions('COPY'), [`--from=build ${INSTALLED} ${INSTALLED}`]);

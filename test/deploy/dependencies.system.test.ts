@@ -7,7 +7,7 @@ interface Package {
   readonly files?: readonly string[];
   readonly dependencies?: Readonly<Record<string, string>>;
   readonly devDependencies?: Readonly<Record<string, string>>;
-  readonly overrides?: Readonly<Record<string, Readonly<Record<string, string>>>>;
+  readonly overrides?: object;
 }
 
 const readPackage = (path: string): Package => JSON.parse(readFileSync(path, 'utf8')) as Package;
@@ -18,7 +18,6 @@ const page = readFileSync('docs/internals/dependencies.md', 'utf8');
 /** Packages whose license field is missing or wrong. These values are from their license files. */
 const CORRECTED_LICENSES: Readonly<Record<string, string>> = {
   '@openfeature/ofrep-provider': 'Apache-2.0',
-  'uWebSockets.js': 'Apache-2.0',
 };
 
 /** The cells of each row of the table under a heading. */
@@ -56,24 +55,18 @@ for (const [heading, folder, wanted] of [
   });
 }
 
-t.test('versions are exact and overrides are explained', async (t) => {
+t.test('versions are exact, and no indirect dependency is held back', async (t) => {
   const all = { ...root.dependencies, ...root.devDependencies, ...ofTests.devDependencies };
   for (const [name, version] of Object.entries(all)) {
     t.match(version, /^(npm:[\w@/-]+@)?\d+\.\d+\.\d+(-[\w.]+)?$/, `${name} is pinned`);
   }
-  const overridden = Object.entries(root.overrides ?? {}).flatMap(([parent, pins]) =>
-    Object.entries(pins).map(([name, version]) => `${name} below ${parent} ${version}`),
-  );
-  const explained = rowsUnder('Overrides').map(
-    ([name = '', version = '']) => `${name.replaceAll('`', '')} ${version}`,
-  );
-  t.strictSame(explained, overridden);
+  t.strictSame([root.overrides, ofTests.overrides], [undefined, undefined]);
 });
 
 t.test('the native libraries ship in the build, with their license', async (t) => {
   t.ok(root.files?.includes('dist/src'));
   t.ok(existsSync('dist/src/native/LICENSE'));
-  t.notOk(root.dependencies?.['uWebSockets.js'], 'it would install every binary');
+  t.notOk(root.dependencies?.['uWebSockets.js'], 'its binaries would be unchecked');
 });
 
 t.test('no dependency requires a newer Node than the project does', async (t) => {
@@ -81,7 +74,7 @@ t.test('no dependency requires a newer Node than the project does', async (t) =>
     packages: Record<string, { engines?: { node?: string }; optional?: boolean }>;
   };
   const newer = Object.entries(packages)
-    .filter(([, { engines }]) => /^\s*>=?\s*(2[1-9]|[3-9]\d)(\.\S+)?\s*$/.test(engines?.node ?? ''))
+    .filter(([, { engines }]) => /^\s*>=?\s*(2[7-9]|[3-9]\d)(\.\S+)?\s*$/.test(engines?.node ?? ''))
     .map(([path]) => path);
   t.strictSame(newer, []);
 });

@@ -1,6 +1,6 @@
 /** What `npm pack` puts into the package, and that its installations work without the checkout. */
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -26,7 +26,12 @@ const folder = mkdtempSync(join(tmpdir(), 'halos-package-'));
 t.teardown(() => rmSync(folder, { recursive: true }));
 
 function run(program: string, args: readonly string[], cwd = '.'): string {
-  return execFileSync(program, args, { cwd, env: NPM_ENVIRONMENT, encoding: 'utf8', stdio: 'pipe' });
+  return execFileSync(program, args, {
+    cwd,
+    env: NPM_ENVIRONMENT,
+    encoding: 'utf8',
+    stdio: 'pipe',
+  });
 }
 
 const packed = run('npm', ['pack', '--ignore-scripts', '--json', '--pack-destination', folder]);
@@ -35,12 +40,16 @@ const [{ files, filename }] = JSON.parse(packed) as [
 ];
 
 t.test('the npm package contains only the native libraries that it needs', async (t) => {
-  const known = readFileSync('scripts/native-files.sha256', 'utf8').trim().split('\n');
-  t.strictSame(
-    files.map(({ path }) => path).filter((path) => path.endsWith('.node')),
-    known.map((line) => `dist/src/native/${line.split('  ')[1]}`).sort(),
+  const binaries = readdirSync('node_modules/@uwsjs').map(
+    (name) => `uws_linux_${name.split('-')[1]}_147.node`,
   );
-  t.ok(files.some(({ path }) => path === 'dist/src/native/LICENSE'));
+  t.strictSame(
+    files
+      .map(({ path }) => path)
+      .filter((path) => /\.node$|^dist\/src\/native\//.test(path))
+      .sort(),
+    ['LICENSE', 'NOTICE', ...binaries].map((name) => `dist/src/native/${name}`).sort(),
+  );
 });
 
 t.test('the npm package contains the bill of materials', async (t) => {
@@ -80,6 +89,7 @@ function install(t: Test, source: string): (name: string) => string {
 
 async function governsCallAndKill(t: Test, setup: NewSetup, user: string): Promise<void> {
   await setup.up();
+  t.match(setup.output, /HTTP front end selected\..*native/);
   const key = await setup.must('halo', 'key', 'create', user, '--name', 'report');
   const outcome = async () => {
     const sent = streamOf('messages', { model: 'claude-haiku-4-5' });

@@ -17,7 +17,7 @@ import {
   startFront,
 } from '../fixtures/http/http-front.js';
 import { credentialFor, credentialNeeded } from '../fixtures/http/route-credentials.js';
-import { HAS_OLDER_LIBRARY, IS_PORTABLE } from '../fixtures/http/tested-front.js';
+import { IS_PORTABLE } from '../fixtures/http/tested-front.js';
 import { containing, matches } from '../fixtures/match.js';
 import { goodBody, pathOf } from './fixtures/http-bodies.js';
 
@@ -153,7 +153,7 @@ t.test('a duplicate of a single-valued header is rejected', async (t) => {
         continue;
       }
       t.match(response.text, /^HTTP\/1\.1 400 /, `${route.operationId}: ${twice.slice(0, 20)}`);
-      const isFromLibrary = twice === 'Host: b' && !IS_PORTABLE && !HAS_OLDER_LIBRARY;
+      const isFromLibrary = twice === 'Host: b' && !IS_PORTABLE;
       matches(t, response.text, containing(isFromLibrary ? '<h1>' : '"headers_invalid"'));
     }
   }

@@ -3,7 +3,7 @@ import { connect } from 'node:net';
 import t, { type Test } from 'tap';
 import { rawRequest } from '../fixtures/http/http-client.js';
 import { ADMIN_TOKEN, type Front, startFront } from '../fixtures/http/http-front.js';
-import { HAS_OLDER_LIBRARY, IS_PORTABLE } from '../fixtures/http/tested-front.js';
+import { IS_PORTABLE } from '../fixtures/http/tested-front.js';
 import { matches } from '../fixtures/match.js';
 
 const HEAD = `GET /api/v1/devices HTTP/1.1\r\nHost: a\r\nAuthorization: Bearer ${ADMIN_TOKEN}\r\n`;
@@ -46,8 +46,7 @@ t.test('a half-closed client gets a delayed response only on the portable server
 
 t.test('an empty line before a request is accepted only by the portable server', async (t) => {
   const response = await responseTo(await start(t), `\r\n${HEAD}\r\n`);
-  const onNative = HAS_OLDER_LIBRARY ? /^HTTP\/1\.1 505 / : '';
-  matches(t, response, IS_PORTABLE ? /^HTTP\/1\.1 200 / : onNative);
+  matches(t, response, IS_PORTABLE ? /^HTTP\/1\.1 200 / : '');
 });
 
 t.test('HTTP/1.0 is served only by the portable server, which then closes', async (t) => {

@@ -43,7 +43,7 @@ const MALFORMED: Readonly<Record<string, string>> = {
 /** Valid HTTP that only Node's own parser reads. */
 const SERVED = IS_PORTABLE ? ['HTTP/1.0', 'an absolute target'] : [];
 
-/** Requests to which version 20.41 of the library may never respond. */
+/** Requests that are rejected, or that get no response until their connection times out. */
 const HANGING: Readonly<Record<string, string>> = {
   'a header name with an underscore': `GET ${PATH} HTTP/1.1\r\nHost: a\r\nfoo_bar: 1\r\n\r\n`,
   'a header name with a space': `GET ${PATH} HTTP/1.1\r\nHost: a\r\nfoo bar: 1\r\n\r\n`,
@@ -99,7 +99,7 @@ t.test('a request that arrives in two pieces gets exactly one response', async (
     await new Promise((resolve) => setTimeout(resolve, 20));
     socket.write(request.slice(at));
     await until(() => closed || /"user":"ann"/.test(text));
-    t.match(text, /^HTTP\/1\.1 (200|505) /, `split at ${at}`);
+    t.match(text, /^HTTP\/1\.1 200 /, `split at ${at}`);
     t.equal(text.match(/HTTP\/1\.1 /g)?.length, 1);
     socket.destroy();
   }

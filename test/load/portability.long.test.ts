@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import t from 'tap';
-import { generatorFlags } from '#load/harness/node-flags.js';
+import { GENERATOR_FLAGS } from '#load/generators/job-process.js';
 import { withDefaultProfile } from '#load/harness/options.js';
 import { chooseBareBaselines, ON_NODE_HTTP, ON_UWS } from '#load/servers/bare-baselines.js';
 import { startDatabasesIfAvailable } from '#load/servers/databases.js';
@@ -38,11 +38,8 @@ t.test('without PostgreSQL, a file backend run continues with a note', async (t)
   t.match(notes.join('\n'), /no Fastify baseline/);
 });
 
-t.test('after Node 20, processes get only flags that Node documents', async (t) => {
-  for (const major of [22, 24, 26]) {
-    t.strictSame(generatorFlags(major), generatorFlags(20).slice(1));
-  }
-  for (const flag of generatorFlags(22)) t.ok(process.allowedNodeEnvironmentFlags.has(flag), flag);
+t.test('generators get only flags that Node documents', async (t) => {
+  for (const flag of GENERATOR_FLAGS) t.ok(process.allowedNodeEnvironmentFlags.has(flag), flag);
 });
 
 t.test('a command line without a profile runs device-auth', async (t) => {

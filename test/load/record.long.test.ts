@@ -30,7 +30,7 @@ function report(command: string, found: Partial<LoadReport> = {}): LoadReport {
       architecture: 'x64',
       memoryBytes: 1,
       kernel: '6.1',
-      node: 'v20.1.0',
+      node: 'v26.1.0',
       postgres: '18.4',
       loadAverage: 0.5,
       fsync: { p50Ms: 1, p99Ms: 2 },
@@ -73,7 +73,7 @@ t.test('a recorded run replaces the row with the same command', async (t) => {
     t,
     rows[1],
     containing(
-      '| 0.013 | – | 2 × Some CPU, empty request 40 µs, Node 20.1.0, PostgreSQL 18.4, fsync 3',
+      '| 0.013 | – | 2 × Some CPU, empty request 40 µs, Node 26.1.0, PostgreSQL 18.4, fsync 3',
     ),
   );
   t.notMatch(again, /missed|\*\*|\(</, 'targets stay out of the manual');

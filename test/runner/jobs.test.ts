@@ -28,11 +28,24 @@ t.test('CI runs every file that is not long or machine', async (t) => {
   for (const step of ['readme', 'slow', 'system']) {
     t.match(script, new RegExp(`^test_step ${step} `, 'm'), step);
   }
-  const suites = [...script.matchAll(/(?:run\.js|native 24) (--\w+)'?$/gm)];
+  const suites = [...script.matchAll(/(?:run\.js|system_tests) (--\w+)'?$/gm)];
   const inCi = new Set([...selected(), ...suites.flatMap(([, suite]) => selected(suite!))]);
   const others = listTestFiles().filter((name) => !/\.(long|machine)\.test\.js$/.test(name));
   t.strictSame(
     others.filter((name) => !inCi.has(name)),
+    [],
+  );
+});
+
+t.test('CI repeats every HTTP file on the portable front end', async (t) => {
+  const [, words = ''] =
+    /^ +HALO_FRONT=portable node dist\/test\/run\.js (.+)$/m.exec(
+      readFileSync('.ci/run', 'utf8'),
+    ) ?? [];
+  const repeated = selected(...words.split(' '));
+  const http = selected('--basic', '--system').filter((name) => name.startsWith('http/'));
+  t.strictSame(
+    http.filter((name) => !repeated.includes(name)),
     [],
   );
 });

@@ -1,9 +1,8 @@
 /** Divides the selected test files among processes, in the order in which those start. */
-import { IS_PORTABLE } from '../fixtures/http/tested-front.js';
 import { MORE_ROUNDS } from './more-rounds.js';
 import { isBasic, listTestFiles, type Selection, suiteOf } from './selection.js';
 import { ALWAYS_QUICK, SLOW } from './slow-files.js';
-import { ALONE, ON_BOTH_FRONTS, OWN_PROCESS, SLOWEST } from './special-files.js';
+import { ALONE, OWN_PROCESS, SLOWEST } from './special-files.js';
 
 /** About a minute of CPU time, which pays for loading and compiling the modules once. */
 const FILES_PER_PROCESS_MAX = { slow: 10, quick: 60 };
@@ -29,20 +28,12 @@ export function processesOf({ suites }: Selection): number {
 export function planJobs(selection: Selection): Job[] {
   const all = listTestFiles();
   // A renamed file must not silently drop out of these lists.
-  const listed = [
-    ...SLOWEST,
-    ...OWN_PROCESS,
-    ...ALONE,
-    ...ON_BOTH_FRONTS,
-    ...SLOW,
-    ...ALWAYS_QUICK,
-  ];
+  const listed = [...SLOWEST, ...OWN_PROCESS, ...ALONE, ...SLOW, ...ALWAYS_QUICK];
   const missing = listed.filter((name) => !all.includes(name));
   if (missing.length > 0) throw new Error(`A list in test/runner names missing files: ${missing}`);
   const names = all.filter((name) => isSelected(name, selection));
-  const onBothFronts = IS_PORTABLE ? [] : names.filter((name) => ON_BOTH_FRONTS.includes(name));
   const { part, parts } = selection.shard;
-  return [...jobsOf(names, selection), ...jobsOf(onBothFronts, selection).map(onPortableFront)]
+  return jobsOf(names, selection)
     .sort((one, other) => rankOf(one) - rankOf(other))
     .filter((_, at) => at % parts === part - 1);
 }
@@ -86,11 +77,6 @@ function groupsOf(names: readonly string[], sizeMax: number, processes: number):
 function jobOf(files: readonly string[], variables: Job['variables'] = {}): Job {
   const title = files.length === 1 ? `${files[0]}` : `${files[0]} to ${files.at(-1)}`;
   return { title, files, variables, isAlone: files.some((name) => ALONE.includes(name)) };
-}
-
-function onPortableFront(job: Job): Job {
-  const variables = { ...job.variables, HALO_TEST_FRONT: 'portable' };
-  return { ...job, title: `${job.title}, portable`, variables };
 }
 
 function rankOf({ files, isAlone }: Job): number {

@@ -95,15 +95,13 @@ function hasOnlyPassedFiles(result: JobResult): boolean {
 
 function fileLines(result: JobResult): string[] {
   const { job, files, tap } = result;
-  const front = job.variables['HALO_TEST_FRONT'];
   return job.files.flatMap((name, index) => {
     const outcome = outcomeOf(name, result);
-    const title = front === undefined ? name : `${name}, ${front}`;
     const file = files[index];
-    if (file === undefined) return [row(outcome, '', '', '', title)];
+    if (file === undefined) return [row(outcome, '', '', '', name)];
     const tests = String(file.tests.passed + file.tests.failed);
     return [
-      row(outcome, tests, file.cpuSeconds.toFixed(1), file.wallSeconds.toFixed(1), title),
+      row(outcome, tests, file.cpuSeconds.toFixed(1), file.wallSeconds.toFixed(1), name),
       ...skipReasonsOf(name, tap).map((reason) => row('', '', '', '', `  skipped: ${reason}`)),
     ];
   });

@@ -98,7 +98,7 @@ function environmentOf(timeoutSeconds: number): NodeJS.ProcessEnv {
     ...COVERAGE_VARIABLES,
     TAP_TIMEOUT: String(timeoutSeconds),
     TAP_SAVE_FIXTURE: '1',
-    // From Node 22 on, this saves a quarter of the time in which a process loads its modules.
+    // This saves a quarter of the time in which a process loads its modules.
     NODE_COMPILE_CACHE: CODE_CACHE,
     // A test that cannot run is reported as skipped, except in CI.
     ...(process.env['CI'] === 'true' && { TAP_FAIL_SKIP: '1' }),

@@ -80,22 +80,3 @@ export const ALONE = [
       'faults/short-run',
     ].map((name) => `${name}.long.test.js`),
   );
-
-/** These depend on the front end, so they run on the portable one even beside a native one. */
-export const ON_BOTH_FRONTS = [
-  'http/front/contract',
-  'http/front/contract-timeouts',
-  'http/front/contract-web-sockets',
-  'http/attack-body-length',
-  'http/connection-places',
-  'http/early-answers',
-  'http/limits',
-  'http/old-clients',
-  'http/raw-sockets',
-  'http/frequent-requests',
-  'http/shutdown',
-  'http/streamed-responses',
-  'http/upgrade-offers',
-  'actors/gateways/push/protocol',
-  'actors/gateways/push/upgrade',
-].map((name) => `${name}.test.js`);

@@ -30,7 +30,7 @@ export async function readOutboundSettings(
     proxyKeyFile === undefined
       ? null
       : await readProxyKey(proxyKeyFile).catch(unusable('outbound proxy key file', proxyKeyFile));
-  const privateCa =
+  const ca =
     caFile === undefined
       ? undefined
       : await readCaFile(caFile).catch(unusable('outbound CA file', caFile));
@@ -38,7 +38,7 @@ export async function readOutboundSettings(
   return {
     ...choices,
     proxyKey,
-    ca: privateCa && [...(await extraCertificates(environment)), ...privateCa],
+    ca,
     ignoredProxyNote: unused === '' ? undefined : `${unused} unless HALO_OUTBOUND_PROXY is set`,
   };
 }
@@ -70,13 +70,4 @@ export async function readProxyKey(path: string): Promise<string> {
   const [key = '', ...others] = lines.filter((line) => line !== '' && !line.startsWith('#'));
   if (others.length === 0 && /^[^:]+:(?!\/\/\S*@)/.test(key)) return key;
   throw new Error('it must contain one line, user:password');
-}
-
-/**
- * Reads `NODE_EXTRA_CA_CERTS`, because Node 20 offers no way to list those certificates. Node has
- * already warned if the file is unusable.
- */
-async function extraCertificates(environment: Variables): Promise<readonly string[]> {
-  const path = environment['NODE_EXTRA_CA_CERTS'];
-  return path ? await readCaFile(path).catch(() => []) : [];
 }

@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import { CodedError } from '#runtime/failure.js';
 import type { Log } from '#runtime/log/log.js';
 import type { CreateHttpServer } from './http-server.js';
-import { ENTRY_FILE, hasLibrary, loadLibrary } from './native/library.js';
+import { ENTRY_FILES, entryFileIn, loadLibrary } from './native/library.js';
 
 export const FRONT_CHOICES = ['auto', 'native', 'portable'] as const;
 export type FrontChoice = (typeof FRONT_CHOICES)[number];
@@ -21,31 +21,26 @@ export interface ChosenFront {
   readonly libraryDir?: string | undefined;
 }
 
-/** From this major version on, every Node release can share a port between threads. */
-const REUSE_PORT_SINCE = 24;
-
 /**
  * Decides which front end runs. `directory` holds a copy of uWebSockets.js that replaces the
  * bundled one.
  */
 export function chooseFront(choice: FrontChoice, directory?: string): ChosenFront {
   const libraryDir = directory === undefined ? undefined : resolve(directory);
-  const major = Number(process.versions.node.split('.')[0]);
   // On other systems, one of the listeners on a shared port gets all connections.
-  const isLinux = process.platform === 'linux';
-  const sharesPort = isLinux && major >= REUSE_PORT_SINCE;
+  const sharesPort = process.platform === 'linux';
   if (choice === 'portable') return { kind: 'portable', why: 'selected with --front', sharesPort };
-  if (libraryDir !== undefined && !hasLibrary(libraryDir)) {
+  if (libraryDir !== undefined && entryFileIn(libraryDir) === undefined) {
     throw new CodedError(
       'usage',
       `--uwebsockets-dir must name a copy of uWebSockets.js, but ${libraryDir} has no readable ` +
-        `${ENTRY_FILE}.`,
+        `${ENTRY_FILES.join(' or ')}.`,
     );
   }
   try {
     loadLibrary(libraryDir);
     const why = libraryDir === undefined ? 'supported on this system' : `loaded from ${libraryDir}`;
-    return { kind: 'native', why, sharesPort: isLinux, libraryDir };
+    return { kind: 'native', why, sharesPort, libraryDir };
   } catch (error) {
     const why = whyNotNative(error, libraryDir);
     if (choice === 'native')

@@ -57,10 +57,7 @@ function decoded(response: IncomingMessage): Readable {
   return pipeline(response, decoder, () => undefined);
 }
 
-/**
- * Converts a body to a web stream. `Readable.toWeb` of Node 20 can throw an uncaught error when its
- * reader cancels.
- */
+/** Converts a body to a web stream, whose errors are `OutboundError`s. */
 function streamOf(source: Readable, signal: AbortSignal): ReadableStream<Uint8Array> {
   const chunks = source[Symbol.asyncIterator]();
   return new ReadableStream({

@@ -1,13 +1,11 @@
 /** The certificates that outbound TLS connections trust. */
-import tls from 'node:tls';
+import { getCACertificates } from 'node:tls';
 
 /**
- * Returns the default roots together with `added`, because Node's `ca` option would replace them.
- * From Node 22.15 on, they include the system's store if Node was told to use it.
+ * Returns Node's own roots together with `added`, because the `ca` option would replace them. The
+ * default list has those of `NODE_EXTRA_CA_CERTS`, but lacks the bundled ones with
+ * `--use-openssl-ca`.
  */
 export function trustedCertificates(added: readonly string[]): string[] {
-  const { getCACertificates } = tls as { getCACertificates?: (type: 'default') => string[] };
-  return [
-    ...new Set([...tls.rootCertificates, ...(getCACertificates?.('default') ?? []), ...added]),
-  ];
+  return [...new Set([...getCACertificates('bundled'), ...getCACertificates('default'), ...added])];
 }

@@ -29,11 +29,10 @@ for (const [headers, closing, expected] of [
     const forwarded = { path: '/', body: null, credential: 'unused' };
     const outcome = await new Promise((resolve) => {
       upstream.forward(request, forwarded, {
-        onConnect: () => undefined,
         onHeaders: () => true,
-        onData({ length }) {
-          if (length > 0) provider[closing]();
-          return length === 0;
+        onData() {
+          provider[closing]();
+          return false;
         },
         onComplete: () => resolve('complete'),
         onError: () => resolve('error'),

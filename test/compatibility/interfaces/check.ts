@@ -27,7 +27,10 @@ const ANNOUNCED = {
 export async function checkCommands(t: Test, release: Release): Promise<void> {
   for (const [name, program] of Object.entries(PROGRAMS)) {
     const current = await commandsOf(program as Program);
-    const released = await commandsOf((await release.exported<Program>(name))!);
+    const released = await commandsOf(
+      (await release.exported<Program>(name))!,
+      release.require('commander').Command,
+    );
     t.strictSame(commandBreaks(released, current), [], current.name());
   }
 }

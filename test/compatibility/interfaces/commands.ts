@@ -4,18 +4,21 @@ import { runInProcess } from '#test/fixtures/programs/run-in-process.js';
 
 export type Program = Parameters<typeof runInProcess>[0];
 
-/** Starts a program, and takes its declared commands instead of letting it run one. */
-export async function commandsOf(program: Program): Promise<Command> {
-  const { parseAsync } = Command.prototype;
+/**
+ * Starts a program, and takes its declared commands instead of letting it run one. An earlier release
+ * has its own copy of the class.
+ */
+export async function commandsOf(program: Program, { prototype } = Command): Promise<Command> {
+  const { parseAsync } = prototype;
   let declared: Command | undefined;
-  Command.prototype.parseAsync = async function (this: Command) {
+  prototype.parseAsync = async function (this: Command) {
     declared = this;
     return this;
   };
   try {
     await runInProcess(program, []);
   } finally {
-    Command.prototype.parseAsync = parseAsync;
+    prototype.parseAsync = parseAsync;
   }
   if (declared === undefined) throw new Error('The program parsed no command line.');
   return declared;

@@ -11,7 +11,7 @@ import { Site, URL } from './site.js';
 /** The machine has no registry, so local files stand in for the base images and the first stage. */
 const BUILD_IMAGES = `systemctl start docker
   variables='ENV PATH=/usr/local/bin:/usr/bin:/bin'
-  docker import --change "$variables" /opt/images/node.tar node:24-trixie-slim
+  docker import --change "$variables" /opt/images/node.tar node:26-trixie-slim
   docker import --change "$variables XDG_CONFIG_HOME=/config XDG_DATA_HOME=/data" \
     --change 'CMD ["caddy", "run", "--config", "/etc/caddy/Caddyfile"]' \
     /opt/images/caddy.tar caddy:2

@@ -38,7 +38,7 @@ function staticPod(): object {
 /** Needs the image `halos` in the machine's Docker. */
 export async function checkChartPod(t: Test, machine: Machine): Promise<void> {
   await machine.run(`docker commit --change 'CMD ["sleep", "infinity"]' \
-      $(docker create node:24-trixie-slim sleep) pause:1
+      $(docker create node:26-trixie-slim sleep) pause:1
     docker save halos pause:1 | ctr --namespace k8s.io images import -
     systemctl stop docker.socket docker
     printf '%s\\n' 'version = 2' '[plugins."io.containerd.grpc.v1.cri"]' \

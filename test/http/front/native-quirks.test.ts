@@ -1,6 +1,5 @@
-/** What each version of the library does with the requests in `docs/reference/limits.md`. */
+/** What the library does with the requests in `docs/reference/limits.md`. */
 import t from 'tap';
-import { HAS_OLDER_LIBRARY } from '../../fixtures/http/tested-front.js';
 import { headOf } from '../../fixtures/http/wire-client.js';
 import { appliesHere } from '../../fixtures/restricted.js';
 import { startProbe } from './fixtures/probe-client.js';
@@ -11,34 +10,31 @@ const SILENCE_MS = 100;
 const CHUNKED = headOf('POST /echo', 'Transfer-Encoding: chunked');
 const PLAIN = headOf('GET /echo');
 
-type Outcome = number | 'none';
-
-/** The pieces of each request, which arrive separately, and the status from each version. */
-const QUIRKS: Record<string, [pieces: string[], older: Outcome, newer: Outcome]> = {
-  '99 headers': [[headOf('GET /echo', ...Array(98).fill('A: b'))], 'none', 431],
-  'an underscore in a name': [[headOf('GET /echo', 'a_b: c')], 'none', 200],
-  'a space in a name': [[headOf('GET /echo', 'a b: c')], 'none', 400],
-  'an oversized head in one read': [[headOf('GET /echo', `A: ${'b'.repeat(17_000)}`)], 200, 431],
-  'HTTP/1.0': [[PLAIN.replace('1.1', '1.0')], 505, 505],
-  'a control character': [[headOf('GET /echo', 'A: b\x01c')], 'none', 400],
-  'a folded header': [[headOf('GET /echo', 'A: b', ' c')], 'none', 400],
-  'no header': [['GET /echo HTTP/1.1\r\n\r\n'], 'none', 400],
-  'a trailer': [[`${CHUNKED}0\r\nA: b\r\n\r\n`], 505, 505],
-  'an absolute target': [[headOf('GET http://a/echo')], 505, 505],
-  'a chunk extension': [[`${CHUNKED}1;a=b\r\nc\r\n0\r\n\r\n`], 'none', 'none'],
-  'an invalid chunk size': [[`${CHUNKED}z\r\n`], 400, 400],
-  'an empty first line': [[`\r\n${PLAIN}`], 505, 'none'],
-  'an invalid request line': [['GET\r\nHost: a\r\n\r\n'], 505, 'none'],
-  'a split request line': [[PLAIN.slice(0, 7), PLAIN.slice(7)], 505, 200],
-  'a request behind a pending one': [[headOf('GET /bytes?later=0') + PLAIN], 'none', 'none'],
+/** The pieces of each request, which arrive separately, and the response's status. */
+const QUIRKS: Record<string, [pieces: string[], status: number | 'none']> = {
+  '99 headers': [[headOf('GET /echo', ...Array(98).fill('A: b'))], 431],
+  'an underscore in a name': [[headOf('GET /echo', 'a_b: c')], 200],
+  'a space in a name': [[headOf('GET /echo', 'a b: c')], 400],
+  'an oversized head in one read': [[headOf('GET /echo', `A: ${'b'.repeat(17_000)}`)], 431],
+  'HTTP/1.0': [[PLAIN.replace('1.1', '1.0')], 505],
+  'a control character': [[headOf('GET /echo', 'A: b\x01c')], 400],
+  'a folded header': [[headOf('GET /echo', 'A: b', ' c')], 400],
+  'no header': [['GET /echo HTTP/1.1\r\n\r\n'], 400],
+  'a trailer': [[`${CHUNKED}0\r\nA: b\r\n\r\n`], 505],
+  'an absolute target': [[headOf('GET http://a/echo')], 505],
+  'a chunk extension': [[`${CHUNKED}1;a=b\r\nc\r\n0\r\n\r\n`], 'none'],
+  'an invalid chunk size': [[`${CHUNKED}z\r\n`], 400],
+  'an empty first line': [[`\r\n${PLAIN}`], 'none'],
+  'an invalid request line': [['GET\r\nHost: a\r\n\r\n'], 'none'],
+  'a split request line': [[PLAIN.slice(0, 7), PLAIN.slice(7)], 200],
+  'a request behind a pending one': [[headOf('GET /bytes?later=0') + PLAIN], 'none'],
 };
 
 t.test('the library treats unusual requests as documented', async (t) => {
   if (!appliesHere(t, 'the native library’s quirks')) return;
   const { connect } = await startProbe(t);
   const other = await connect();
-  for (const [name, [pieces, older, newer]] of Object.entries(QUIRKS)) {
-    const expected = HAS_OLDER_LIBRARY ? older : newer;
+  for (const [name, [pieces, expected]] of Object.entries(QUIRKS)) {
     const client = await connect();
     for (const piece of pieces) {
       client.write(piece);

@@ -246,7 +246,6 @@ async function send(
     { method: 'POST', url: '', headers: {}, rawHeaders: probe.headers },
     { path: probe.path, body: Buffer.from(JSON.stringify(probe.body)), credential: '\n' },
     {
-      onConnect: () => undefined,
       onHeaders: (received) => {
         status = received;
         if (!readsSuccess && status >= 200 && status < 300) resolve({ status, text });

@@ -11,7 +11,7 @@
  */
 import type { Clock, Timer } from '#runtime/time/clock.js';
 import type { KeyMask } from '../http/key-mask.js';
-import type { UpstreamHandlers as Handlers } from '../http/stale-retry.js';
+import type { UpstreamHandlers as Handlers } from '../http/upstream-handlers.js';
 import {
   type Credential,
   CredentialError,
@@ -133,14 +133,14 @@ function watching(handlers: Handlers, cached: CachedCredential): Handlers {
     onConnect: (abort) => handlers.onConnect?.(abort),
     onRequestSent: () => handlers.onRequestSent?.(),
     onResponseStarted: () => handlers.onResponseStarted?.(),
-    onHeaders(status, raw, resume, text) {
+    onHeaders(status, raw, resume) {
       if (status === 401 || status === 403) cached.isRejected = true;
       const reported = status === 403 && isAwsRejection(raw) ? 401 : status;
-      return handlers.onHeaders?.(reported, raw, resume, text) ?? true;
+      return handlers.onHeaders(reported, raw, resume);
     },
-    onData: (chunk) => handlers.onData?.(chunk) ?? true,
-    onComplete: (trailers) => handlers.onComplete?.(trailers),
-    onError: (error) => handlers.onError?.(error),
+    onData: (chunk) => handlers.onData(chunk),
+    onComplete: () => handlers.onComplete(),
+    onError: (error) => handlers.onError(error),
   };
 }
 

@@ -3,6 +3,7 @@
  * libraries' own clients, it uses the upstream server's `proxy`, and ignores `HTTPS_PROXY`.
  */
 import { Agent, type buildConnector, fetch, type RequestInit, type Response } from 'undici';
+import { HTTP_1_ONLY } from '#http/outbound/http-version.js';
 import type { Clock } from '#runtime/time/clock.js';
 
 /** A token response has a few kilobytes. */
@@ -13,7 +14,8 @@ const RESPONSE_BYTES_MAX = 1024 * 1024;
  */
 const SILENCE_MS = 10_000;
 
-const LIMITS = {
+const OPTIONS = {
+  ...HTTP_1_ONLY,
   maxResponseSize: RESPONSE_BYTES_MAX,
   headersTimeout: SILENCE_MS,
   bodyTimeout: SILENCE_MS,
@@ -32,14 +34,14 @@ export class TokenClient {
     connect: buildConnector.connector | undefined,
     private readonly clock: Clock,
   ) {
-    this.proxied = connect && new Agent({ ...LIMITS, connect });
+    this.proxied = connect && new Agent({ ...OPTIONS, connect });
   }
 
   /**
    * Sends a request. Only HTTPS uses the proxy: metadata services are local, and use plain HTTP.
    */
   async fetch(url: string | URL, init: RequestInit): Promise<Response> {
-    direct ??= new Agent(LIMITS);
+    direct ??= new Agent(OPTIONS);
     const dispatcher = (String(url).startsWith('https:') && this.proxied) || direct;
     try {
       return await fetch(url, { ...init, dispatcher, redirect: 'manual' });

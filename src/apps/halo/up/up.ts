@@ -47,7 +47,7 @@ import { readUpOptions, setupPath, type UpOptions, withSetupVariables } from './
 const GATEWAY_NAME = 'local';
 const SAVED_POLICY_FILE = 'data/checked-policy';
 /**
- * The size of the gateway's young heap generation. Node 24's default of 192 MiB lets a busy gateway
+ * The size of the gateway's young heap generation. Node's default of 192 MiB lets a busy gateway
  * keep over 100 MB of garbage, and with it the buffers that this garbage refers to.
  */
 const GATEWAY_YOUNG_GENERATION_MIB = 24;

@@ -195,7 +195,6 @@ export class NativeRequest extends BaseRequest {
     const closes = this.asksToClose || this.host.closesConnections();
     const text = headText(head, requestId);
     if (this.method === 'HEAD' || head.forbidsBody) {
-      // In version 20.41, `endWithoutBody(length)` leaves the response open.
       this.writeHead(text + lengthLine(response) + (closes ? CLOSE_LINE : ''));
       res.endWithoutBody();
     } else if (body.length > PIECE_BYTES_MAX) {

@@ -14,8 +14,8 @@ import {
 export const CLOSE_LINE = '\r\nconnection: close';
 
 /**
- * Converts text beyond ASCII to bytes. With Node 24, the library sends a string in Latin-1 if V8
- * stores it that way (uNetworking/uWebSockets.js#1280). Heads are always ASCII.
+ * Converts text beyond ASCII to bytes. The library sends a string in Latin-1 if V8 stores it that
+ * way (uNetworking/uWebSockets.js#1280). Heads are always ASCII.
  */
 export function asciiOrBytes(text: string | Buffer): string | Buffer {
   if (typeof text !== 'string' || Buffer.byteLength(text) === text.length) return text;

@@ -93,8 +93,7 @@ export class PortableServer implements HttpServer {
         server.off('error', finish).off('listening', finish);
         resolve((server.address() as AddressInfo | null)?.port);
       };
-      // Node 20's type definitions lack `reusePort`.
-      const address: object = { host, port, reusePort: this.sharesPort };
+      const address = { host, port, reusePort: this.sharesPort };
       server.on('error', finish).on('listening', finish).listen(address);
     });
   }

@@ -3,7 +3,7 @@
  * default client and `curl --http2` offer `h2c` with every request.
  *
  * Node either takes such a connection from its parser before the body, or, if the offer is declined
- * (`shouldUpgradeCallback`, from Node 24 on), drops whatever follows the request in the same read.
+ * (`shouldUpgradeCallback`), drops whatever follows the request in the same read.
  * Here the offer shows only once the request is complete. Node has then parsed the body and queued
  * a response, and still hands over the socket with the bytes that follow.
  */

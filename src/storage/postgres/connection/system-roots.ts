@@ -1,7 +1,10 @@
 /** The certificate authorities that this machine trusts, for `sslrootcert=system`. */
 import { readFileSync } from 'node:fs';
 
-/** Node's built-in list lacks the CAs that an administrator has added to these bundles. */
+/**
+ * Node's built-in list lacks the CAs that an administrator has added to these bundles. Its reader of
+ * the system's store misses them too in a build with its own OpenSSL, such as conda-forge's.
+ */
 const BUNDLES = [
   // Debian, Ubuntu, Alpine, Arch.
   '/etc/ssl/certs/ca-certificates.crt',

@@ -37,8 +37,13 @@ class Bench {
   /** Resolves with the token that was sent, or with the error. */
   async call(status = 200): Promise<string> {
     try {
-      const [headers, handlers] = await this.renewed.authorize(REQUEST, {});
-      handlers.onHeaders?.(status, [], () => undefined, '');
+      const [headers, handlers] = await this.renewed.authorize(REQUEST, {
+        onHeaders: () => true,
+        onData: () => true,
+        onComplete: () => {},
+        onError: () => {},
+      });
+      handlers.onHeaders(status, [], () => undefined);
       return headers[1]!.replace('Bearer ', '');
     } catch (error) {
       return `${(error as NodeJS.ErrnoException).code}: ${(error as Error).message}`;

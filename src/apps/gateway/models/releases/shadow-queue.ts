@@ -8,6 +8,7 @@ import { Pool } from 'undici';
 import { findCredentials } from '#audit/masking/credentials.js';
 import type { OwnFormat } from '#audit/masking/own-formats.js';
 import { splicedOperation } from '#client/api/serialized.js';
+import { HTTP_1_ONLY } from '#http/outbound/http-version.js';
 import { fromJson, isRecord } from '#runtime/json.js';
 import { type Random, uuidV7 } from '#runtime/random.js';
 import type { Clock } from '#runtime/time/clock.js';
@@ -19,7 +20,12 @@ import type { ModelRequest } from '../request/model-request.js';
 const JOB_BYTES_MAX = 4 * 1024 * 1024;
 const QUEUED_MAX = 1_000;
 const QUEUED_BYTES_MAX = 32 * 1024 * 1024;
-const POOL_OPTIONS = { connections: 8, headersTimeout: 10_000, bodyTimeout: 10_000 };
+const POOL_OPTIONS = {
+  ...HTTP_1_ONLY,
+  connections: 8,
+  headersTimeout: 10_000,
+  bodyTimeout: 10_000,
+};
 
 type Settings = NonNullable<GatewayConfig['shadow']> & { readonly skipsSecrets?: boolean };
 

@@ -6,8 +6,8 @@
 
 import { Rejection } from '../../errors.js';
 import { responseHead } from '../../http/headers.js';
-import type { UpstreamHandlers } from '../../http/stale-retry.js';
 import { lostUploadOf } from '../../http/upload-watch.js';
+import type { UpstreamHandlers } from '../../http/upstream-handlers.js';
 import type { Charge, Progress } from '../cost/charge.js';
 import type { Metered } from '../cost/meter.js';
 import { AttemptProgress } from '../providers/attempt-progress.js';
@@ -23,7 +23,7 @@ import { StreamRelay } from './stream-relay.js';
 const EVENT_START = /^[:deir]/;
 
 /**
- * The undici handler of one attempt. An `onData` that returns false pauses the provider's response
+ * The handlers of one attempt. An `onData` that returns false pauses the provider's response
  * until `resume`: for a slow client, or while the meter waits for a further budget hold.
  */
 export class Relay implements UpstreamHandlers, Metered, RelayResources {
@@ -135,8 +135,7 @@ export class Relay implements UpstreamHandlers, Metered, RelayResources {
 
   onData(chunk: Buffer): boolean {
     const { end } = this;
-    // An empty chunk must not pause the response: see `pausableConnector`.
-    if (end.isFinished || chunk.length === 0) return true;
+    if (end.isFinished) return true;
     const { call, attempt, state } = this.parts;
     call.pass.hasMoved = true;
     attempt.onData();
