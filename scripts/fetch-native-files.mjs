@@ -1,9 +1,10 @@
 /**
- * Downloads the binaries of uWebSockets.js for the other CPUs, which npm does not install. The next
- * build checks and ships them. A registry mirror may lack one, which is reported and is no error.
+ * Downloads the binaries of uWebSockets.js that npm does not install on this machine, so that a
+ * package that is packed here runs natively on any server. The build checks them. A registry mirror
+ * may lack one, which is reported and is no error.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempDisposableSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempDisposableSync, readdirSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { NATIVE_BINARIES, NATIVE_VERSION } from './native-binaries.mjs';
@@ -12,16 +13,17 @@ for (const { arch, packageName, installedFile } of NATIVE_BINARIES) {
   if (existsSync(installedFile)) continue;
   using downloads = mkdtempDisposableSync(join(tmpdir(), 'halos-native-'));
   const wanted = `${packageName}@${NATIVE_VERSION}`;
-  const options = { cwd: downloads.path, encoding: 'utf8' };
-  const { status, stdout } = spawnSync('npm', ['pack', '--silent', wanted], options);
+  // npm passes its own options to a script, so these override those of an outer `npm pack`.
+  const options = ['--pack-destination=.', '--no-dry-run', '--prefer-offline', '--fetch-retries=0'];
+  const { status } = spawnSync('npm', ['pack', wanted, ...options], { cwd: downloads.path });
   if (status !== 0) {
-    console.error(`npm cannot download ${wanted}, so Linux ${arch} gets the portable front end.`);
+    console.error(`npm cannot download ${wanted}. This build has no native front end for ${arch}.`);
     continue;
   }
   mkdirSync(dirname(installedFile), { recursive: true });
   execFileSync('tar', [
     '--extract',
-    `--file=${join(downloads.path, stdout.trim())}`,
+    `--file=${join(downloads.path, ...readdirSync(downloads.path))}`,
     `--directory=${dirname(installedFile)}`,
     '--strip-components=1',
     `package/${basename(installedFile)}`,

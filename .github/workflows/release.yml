@@ -69,7 +69,7 @@ jobs:
           DIST_TAG: ${{ contains(github.ref_name, '-') && 'next' || 'latest' }}
         run: npm publish "$(find . -name '*.tgz' ! -name 'halos-chart-*')" --provenance --access public --tag "$DIST_TAG"
 
-  # Each on its own CPU, because the build keeps only the native module that it can load.
+  # Each on its own CPU, because the image keeps only the native module that it can load.
   image:
     if: vars.IMAGE != ''
     needs: [test, build]

@@ -29,7 +29,7 @@ static_resources:
                 upgrade_configs:
                   - upgrade_type: websocket
                 common_http_protocol_options:
-                  # Halos' HTTP library does not respond to 99 or more headers, and Envoy adds some.
+                  # Halos' HTTP library rejects 99 or more headers, and Envoy adds some.
                   max_headers_count: 80
                   # Many applications read an underscore in a header name as a hyphen.
                   headers_with_underscores_action: DROP_HEADER
@@ -53,7 +53,7 @@ static_resources:
                       mutations:
                         request_mutations:
                           - remove_on_match: { key_matcher: { contains: halo } }
-                          # Halos' HTTP library hangs on names with characters other than letters,
+                          # Applications can confuse names with characters other than letters,
                           # digits and hyphens. The pattern leaves pseudo-headers such as :path.
                           - remove_on_match:
                               key_matcher: { safe_regex: { regex: "[a-z0-9-]*[^a-z0-9:-].*" } }

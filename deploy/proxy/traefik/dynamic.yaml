@@ -23,9 +23,9 @@ http:
         customRequestHeaders:
           # An empty value deletes the header: keep the credential from the application.
           Authorization: ""
-    # Halos' HTTP library hangs on unusual header names and on 99 or more headers. Traefik has no
-    # header allowlist, but forwardAuth deletes the request headers that match a pattern. The
-    # template builds the pattern of all names except those in $keep.
+    # Halos' HTTP library rejects 99 or more headers. Traefik has no header allowlist, but
+    # forwardAuth deletes the request headers that match a pattern. The template builds the
+    # pattern of all names except those in $keep.
     enrollment-headers:
       forwardAuth:
         address: http://127.0.0.1:8080/healthz

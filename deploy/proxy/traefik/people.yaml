@@ -22,9 +22,9 @@ http:
         # Matching request headers are deleted, then those from Halos are set. Many applications read
         # X_Halo-User as X-Halo-User, so names with such characters are deleted too, as nginx does.
         authResponseHeadersRegex: "(?i)halo|[^a-z0-9-]"
-    # Halos' HTTP library hangs on unusual header names and on 99 or more headers. Traefik has no
-    # header allowlist, but forwardAuth deletes the request headers that match a pattern. The
-    # template builds the pattern of all names except those in $keep.
+    # Halos' HTTP library rejects 99 or more headers. Traefik has no header allowlist, but
+    # forwardAuth deletes the request headers that match a pattern. The template builds the
+    # pattern of all names except those in $keep.
     sign-in-headers:
       forwardAuth:
         address: http://127.0.0.1:8080/healthz
