@@ -236,8 +236,8 @@ t.test('npx in a checkout runs its commands as they are, and does not build firs
   // npm links the checkout at the first `npm exec`, and runs this script: a build would take half a
   // minute, replace files of a running server, and two at once would break each other.
   const prepare = async (command: string): Promise<string> => {
-    const cwd = t.testdir({ npm: '#!/bin/sh\necho built\n' });
-    chmodSync(join(cwd, 'npm'), 0o755);
+    const cwd = t.testdir({ npm: '#!/bin/sh\necho built\n', node: '#!/bin/sh\n' });
+    for (const name of ['npm', 'node']) chmodSync(join(cwd, name), 0o755);
     const env = { PATH: `${cwd}:${process.env['PATH']}`, npm_command: command };
     return (await run('sh', ['-c', scripts.prepare], { cwd, env })).stdout;
   };
