@@ -1,18 +1,15 @@
-/** Node's cache of compiled code, which shortens each thread's start on Node 22.8 and newer. */
+/** Node's cache of compiled code, which shortens each thread's start. */
 import { lstatSync, mkdirSync } from 'node:fs';
+// A named import would fail on an old Node, before the program can report that it is too old.
 import nodeModule from 'node:module';
 import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { programFile } from './program-file.js';
 
-/** Node 20's type definitions lack this function. */
-const { enableCompileCache } = nodeModule as { enableCompileCache?: (folder: string) => unknown };
-
 /** Caches the modules that this thread loads from now on, if the installation is private. */
 export function useCompileCache(): void {
-  if (enableCompileCache === undefined) return;
   const folder = fileURLToPath(programFile('../code-cache'));
-  if (createPrivateFolder(folder, process.geteuid?.())) enableCompileCache(folder);
+  if (createPrivateFolder(folder, process.geteuid?.())) nodeModule.enableCompileCache(folder);
 }
 
 /**

@@ -1,6 +1,6 @@
 /**
- * Gives the server's threads `node:http` through `require`. From Node 22 on, an ordinary import of
- * it also loads Node's WebSocket client and all of `fetch`, in every thread and at every start.
+ * Gives the server's threads `node:http` through `require`. An ordinary import of it also loads
+ * Node's WebSocket client and all of `fetch`, in every thread and at every start.
  */
 import nodeHttp = require('node:http');
 

@@ -23,7 +23,8 @@ export function usableCores(machine: Machine = thisMachine()): number {
 
 /**
  * Returns the lowest CPU quota, in cores, of the process's cgroup (v1 or v2) and its ancestors.
- * Node 20 ignores these quotas.
+ * `availableParallelism` is not enough: with cgroup v1 it reads only the group that
+ * `/proc/self/cgroup` names, so it misses an ancestor's quota and that of a Docker container.
  */
 function cpuQuota({ read }: Machine): number {
   const quotas = read('/proc/self/cgroup')

@@ -11,7 +11,6 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
-import nodeModule from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -21,7 +20,6 @@ import { createPrivateFolder } from '#runtime/compile-cache.js';
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
 const USER = process.geteuid!();
-const HAS_CACHE = 'enableCompileCache' in nodeModule;
 
 function privateFolder(t: Test): string {
   const folder = mkdtempSync(join(tmpdir(), 'halo-compile-cache-'));
@@ -67,10 +65,10 @@ t.test('a folder that another user could write to is not used for compiled code'
   t.equal(createPrivateFolder(join(parent, 'file'), USER), false, 'a file');
 });
 
-t.test('a program fills the cache where Node has one, and survives a damaged one', async (t) => {
+t.test('a program fills the cache, and survives a damaged one', async (t) => {
   const { help, cachedFiles } = installation(t);
   for (const output of await Promise.all([help(), help()])) t.match(output, /^Usage: halo /);
-  t.equal(cachedFiles().length > 0, HAS_CACHE);
+  t.not(cachedFiles().length, 0);
   for (const file of cachedFiles()) writeFileSync(file, 'damaged'.repeat(100));
   t.match(await help(), /^Usage: halo /);
 });

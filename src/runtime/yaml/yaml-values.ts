@@ -46,10 +46,7 @@ export const fraction = value<number>(
 
 export const timeZone = value<string>('a time zone such as Europe/Berlin', isTimeZone);
 
-/**
- * Whether a value is an IANA time zone. Newer Node versions also accept offsets, but replicas must
- * agree.
- */
+/** Whether a value is an IANA time zone. `Intl` alone would also accept an offset. */
 export function isTimeZone(one: unknown): boolean {
   if (typeof one !== 'string' || !/^[A-Za-z]/.test(one)) return false;
   try {
