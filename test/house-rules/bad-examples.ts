@@ -21,6 +21,7 @@ const inActor = (text: string): Example[] => src(text, 'src/actors/devices/actor
 const withFastCheck = (text: string): Example[] => [
   testFile(`import * as fc from 'fast-check';\n${text}`),
 ];
+const inConsole = (text: string): Example[] => src(text, 'src/apps/console/example.ts');
 const many = (count: number, line: string): string => `${line}\n`.repeat(count);
 
 const sizes: RuleExamples[] = [
@@ -211,6 +212,23 @@ const imports: RuleExamples[] = [
     good: [
       src("import '#storage/store.js'; import '../x.js';", 'src/http/a/x.ts'),
       src("import '../runtime/json.js';", 'src/client/x.ts'),
+    ],
+  },
+  {
+    rule: 'browser-features',
+    bad: [
+      inConsole('new Map<string, number[]>().getOrInsert("a", []);'),
+      inConsole('new Set([1]).union(new Set([2]));'),
+      inConsole('[1].values().map(String);'),
+      inConsole('new DisposableStack();'),
+      inConsole('await using file = open();'),
+      src('Promise.withResolvers();', 'src/coding-agents/opencode/plugin/example.ts'),
+      [...inConsole("import '#runtime/example.js';"), ...src('RegExp.escape("a");')],
+    ],
+    good: [
+      inConsole('[1].map(String).toSorted(); "a".isWellFormed(); document.body.append("a");'),
+      inConsole('const own = { union: () => 1 }; own.union();'),
+      [...inConsole("import type {} from '#runtime/example.js';"), ...src('RegExp.escape("a");')],
     ],
   },
   {

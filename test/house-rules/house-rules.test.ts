@@ -4,6 +4,7 @@ import { type Example, ruleExamples } from './bad-examples.js';
 import { codingAgentRules } from './coding-agents.js';
 import { importRules, importTreeRules } from './imports.js';
 import { crossingsOf, moduleRules, PUBLIC_FILES } from './modules.js';
+import { otherRuntimeRules } from './other-runtimes.js';
 import { plainNodeRules } from './plain-node.js';
 import {
   loadTexts,
@@ -30,6 +31,7 @@ const unitRules: readonly UnitRule[] = [
 const treeRules: readonly TreeRule[] = [
   ...importTreeRules,
   ...moduleRules,
+  ...otherRuntimeRules,
   ...testNameTreeRules,
   ...textTreeRules,
 ];
