@@ -309,10 +309,7 @@ const acknowledgeUsage = defineRoute({
   },
 });
 
-/**
- * Gives each administrator an ID namespace separate from the gateways'. Hot paths copy the result
- * field by field, because V8 creates a new shape for each object with a leading spread.
- */
+/** Gives each administrator an ID namespace separate from the gateways'. */
 function budgetCaller(caller: RouteCaller): BudgetCaller {
   if (caller.kind !== 'gateway') {
     const { type, id } = administrator(caller);
