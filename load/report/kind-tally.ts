@@ -43,11 +43,6 @@ export class KindTally {
   }
 
   private histogram(kind: string): LatencyHistogram {
-    let found = this.histograms.get(kind);
-    if (found === undefined) {
-      found = new LatencyHistogram();
-      this.histograms.set(kind, found);
-    }
-    return found;
+    return this.histograms.getOrInsertComputed(kind, () => new LatencyHistogram());
   }
 }

@@ -36,9 +36,7 @@ export function withRun(text: string, report: LoadReport): string {
   const from = begin + BEGIN.length;
   const rows = readRows(text.slice(from, end));
   const heading = profileNamed(report.profile)?.title ?? report.profile;
-  const ofProfile = rows.get(heading) ?? new Map<string, Row>();
-  ofProfile.set(commandOf(report.options), rowOf(report));
-  rows.set(heading, ofProfile);
+  rows.getOrInsert(heading, new Map<string, Row>()).set(commandOf(report.options), rowOf(report));
   return `${text.slice(0, from)}\n\n${tablesOf(rows)}\n${text.slice(end)}`;
 }
 

@@ -115,10 +115,6 @@ export class JsonLinesFile {
 
 /** Makes a new file's directory entry durable. */
 async function syncFolder(path: string): Promise<void> {
-  const folder = await open(dirname(path), 'r');
-  try {
-    await fsyncHandle(folder);
-  } finally {
-    await folder.close();
-  }
+  await using folder = await open(dirname(path), 'r');
+  await fsyncHandle(folder);
 }

@@ -137,12 +137,11 @@ class Review {
   private seemsNewer({ id, models }: Listing): boolean {
     const known = new Set(this.installed.ids(id));
     const listed = new Set(models.map((model) => model.id));
-    const added = [...listed].filter((model) => !known.has(model));
-    const missing = [...known].filter(
-      (model) =>
-        !listed.has(model) && this.installed.listedEntry(id, model, new Date(this.basis.nowMs)),
+    const added = listed.difference(known).size;
+    const missing = [...known.difference(listed)].filter((model) =>
+      this.installed.listedEntry(id, model, new Date(this.basis.nowMs)),
     );
-    return added.length > 0 && added.length >= missing.length;
+    return added > 0 && added >= missing.length;
   }
 
   /**

@@ -102,7 +102,7 @@ export class LastDownload {
       return { ...listing, models: listing.models.filter(({ id }) => listed.has(id)) };
     });
     const all = new Set([...this.replacedBefore, ...digestsOf(stillListed)]);
-    return [...all].filter((digest) => !current.has(digest)).slice(-REPLACED_MAX);
+    return [...all.difference(current)].slice(-REPLACED_MAX);
   }
 
   /**

@@ -53,8 +53,9 @@ export abstract class ThreadedService<
   Control extends DrainableControl,
 > implements Service
 {
-  readonly fatal: Promise<string>;
-  protected reportFatal: (reason: string) => void = () => undefined;
+  private readonly failure = Promise.withResolvers<string>();
+  readonly fatal = this.failure.promise;
+  protected readonly reportFatal = this.failure.resolve;
   protected storage: ServerStorage | undefined;
   protected supervisor: Supervisor<Control> | undefined;
   protected isStartInterrupted = false;
@@ -65,11 +66,7 @@ export abstract class ThreadedService<
   constructor(
     protected readonly options: Options,
     protected readonly log: Log,
-  ) {
-    this.fatal = new Promise((resolve) => {
-      this.reportFatal = resolve;
-    });
-  }
+  ) {}
 
   get hasLiveHttpThread(): boolean {
     return this.supervisor?.hasUnterminableThread === true;

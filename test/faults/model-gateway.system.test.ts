@@ -101,7 +101,7 @@ async function playRound(round: number): Promise<Attempt[]> {
     const isComplete = reply?.text.includes('message_stop') ?? false;
     return { user, hold, isComplete, isGatewayKilled: gateway === victim };
   };
-  const { promise: killed, resolve } = withResolvers();
+  const { promise: killed, resolve } = Promise.withResolvers<void>();
   const held = users.slice(0, 4);
   for (const user of held) paused.set(user, killed);
   const attempts = held.map((_, index) => attempt(index));
@@ -116,14 +116,6 @@ async function playRound(round: number): Promise<Attempt[]> {
   await replica?.replace('SIGKILL');
   if (victim !== undefined) victim.process = victim.start();
   return results;
-}
-
-function withResolvers(): { promise: Promise<void>; resolve: () => void } {
-  let resolve = (): void => undefined;
-  const promise = new Promise<void>((done) => {
-    resolve = done;
-  });
-  return { promise, resolve };
 }
 
 /** The states, as `used/held`, in which the user's budget may end. */

@@ -131,7 +131,7 @@ const moduleCycles = cycleRule('stream-circles', (units) => {
     const from = moduleOf(unit.path);
     if (from === undefined) continue;
     const others = importsOf(unit).flatMap(({ target }) => moduleOf(target ?? '') ?? []);
-    edges.set(from, [...(edges.get(from) ?? []), ...others.filter((other) => other !== from)]);
+    edges.getOrInsert(from, []).push(...others.filter((other) => other !== from));
   }
   return edges;
 });

@@ -30,8 +30,7 @@ export class DevicesLog {
       const alone = new DevicesState();
       applyRecord(alone, record);
       const [device] = [...alone.byId.values()];
-      const known = this.written.get(record.key) ?? [];
-      this.written.set(record.key, known);
+      const known = this.written.getOrInsert(record.key, []);
       known.push({
         id: record.id,
         digest: device?.digest,

@@ -89,11 +89,8 @@ t.test('commits and replays continue while snapshots are written', async (t) => 
 
 t.test('files that a replay reads stay until it is done', async (t) => {
   const dataDir = t.testdir();
-  let release = (): void => undefined;
   let isReading = false;
-  const gate = new Promise<void>((resolve) => {
-    release = resolve;
-  });
+  const { promise: gate, resolve: release } = Promise.withResolvers<void>();
   const opened = openInProcess(dataDir, {
     fileSystem: unsyncedFileSystem,
     logBytesMin: SMALL_LOG_BYTES,

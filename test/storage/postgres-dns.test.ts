@@ -77,10 +77,8 @@ t.test('new connections use the last known address for a bounded time', async (t
 t.test('a new address replaces the known one, even if it comes late or fails', async (t) => {
   const { dns, probe, useNewStore } = await open(t);
   await probe.ping();
-  let answer = (_: string): void => undefined;
-  dns.answer = new Promise((resolve) => {
-    answer = resolve;
-  });
+  const { promise, resolve: answer } = Promise.withResolvers<string>();
+  dns.answer = promise;
   dns.lookups = 0;
   await probe.ping();
   await probe.ping();

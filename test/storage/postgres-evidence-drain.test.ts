@@ -152,14 +152,8 @@ t.test('a drain is atomic across a server restart', async (t) => {
 
 t.test('a stalled drain blocks others only briefly', async (t) => {
   const one = await open(t);
-  let release: () => void = () => undefined;
-  const released = new Promise<void>((resolve) => {
-    release = resolve;
-  });
-  let enter: () => void = () => undefined;
-  const entered = new Promise<void>((resolve) => {
-    enter = resolve;
-  });
+  const { promise: released, resolve: release } = Promise.withResolvers<void>();
+  const { promise: entered, resolve: enter } = Promise.withResolvers<void>();
   const linker = linkerWith(one.parts.store.linker, () => {
     enter();
     return released;

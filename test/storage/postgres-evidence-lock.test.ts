@@ -39,14 +39,8 @@ t.test('each drain tries the lock again, without caching it or waiting for it', 
 t.test('recording an event never waits for a drain', async (t) => {
   const one = openEvidence(t, await cluster.database());
   await one.record('before');
-  let resume = (): void => undefined;
-  const released = new Promise<void>((resolve) => {
-    resume = resolve;
-  });
-  let enter = (): void => undefined;
-  const entered = new Promise<void>((resolve) => {
-    enter = resolve;
-  });
+  const { promise: released, resolve: resume } = Promise.withResolvers<void>();
+  const { promise: entered, resolve: enter } = Promise.withResolvers<void>();
   const linker = linkerWith(one.parts.store.linker, () => {
     enter();
     return released;

@@ -115,8 +115,7 @@ async function openScreen(
 ): Promise<void> {
   const startMs = performance.now();
   const send = async (path: string): Promise<void> => {
-    const samples = times.get(`${screen}: ${path}`) ?? [];
-    times.set(`${screen}: ${path}`, samples);
+    const samples = times.getOrInsert(`${screen}: ${path}`, []);
     try {
       await get(site, path);
       samples.push(performance.now() - startMs);

@@ -177,16 +177,14 @@ function snapshotOf(state: AgentsState, { storeTimeMs }: ReadContext<StorageType
 function summaries(at: Snapshot, settings: AcceptedSettings): readonly AgentSummary[] {
   const { workloads, personal } = settings.of(workloadsFile);
   const owners = settings.of(agentOwnersFile);
-  const byAgent = new Map<string, string[]>();
-  for (const { agent, name } of workloads)
-    byAgent.set(agent, [...(byAgent.get(agent) ?? []), name]);
+  const byAgent = Map.groupBy(workloads, ({ agent }) => agent);
   const names = new Set([...byAgent.keys(), ...personal.keys(), ...owners.keys()]);
   return [...names].sort().map((name) => {
     const owner = owners.get(name);
     return {
       name,
       ...(owner === undefined ? {} : { owner }),
-      workloads: byAgent.get(name) ?? [],
+      workloads: byAgent.get(name)?.map((workload) => workload.name) ?? [],
       personal: personal.has(name),
       killed: killOf(at, 'agent', name) !== undefined,
     };

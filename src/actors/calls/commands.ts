@@ -271,29 +271,25 @@ async function follow(
   const oldest = first.more ? first.items.at(-1)?.at : undefined;
   let sinceMs = oldest ? Date.parse(oldest) + 1 : Date.parse(query['since'] ?? '') || 0;
   const endMs = systemClock.monotonicMs() + forMs;
-  const release = keepProcessAlive();
-  try {
-    for (let { items } = first; ;) {
-      for (const one of items.toReversed()) {
-        if (!shown.has(one.requestId + one.at)) await output.write(lineOf(one));
-        shown.set(one.requestId + one.at, Date.parse(one.at));
-        sinceMs = Math.max(sinceMs, Date.parse(one.at) - FOLLOW_OVERLAP_MS);
-      }
-      for (const [key, atMs] of shown) if (atMs < sinceMs) shown.delete(key);
-      const leftMs = endMs - systemClock.monotonicMs();
-      if (leftMs <= 0) return undefined;
-      output.progress('Waiting for new calls');
-      await delay(systemClock, Math.min(FOLLOW_PERIOD_MS, leftMs));
-      const since = new Date(sinceMs).toISOString();
-      ({ items } = await fetchCalls(api, { ...query, since }, FOLLOW_MAX).catch((error) => {
-        const problem = error instanceof ApiError ? error.problem : undefined;
-        if (!problem || (!problem.retryable && problem.status !== undefined)) throw error;
-        output.err(`halo: ${printable(error.message)}; retrying\n`);
-        return { items: [] };
-      }));
+  using _alive = keepProcessAlive();
+  for (let { items } = first; ;) {
+    for (const one of items.toReversed()) {
+      if (!shown.has(one.requestId + one.at)) await output.write(lineOf(one));
+      shown.set(one.requestId + one.at, Date.parse(one.at));
+      sinceMs = Math.max(sinceMs, Date.parse(one.at) - FOLLOW_OVERLAP_MS);
     }
-  } finally {
-    release();
+    for (const [key, atMs] of shown) if (atMs < sinceMs) shown.delete(key);
+    const leftMs = endMs - systemClock.monotonicMs();
+    if (leftMs <= 0) return undefined;
+    output.progress('Waiting for new calls');
+    await delay(systemClock, Math.min(FOLLOW_PERIOD_MS, leftMs));
+    const since = new Date(sinceMs).toISOString();
+    ({ items } = await fetchCalls(api, { ...query, since }, FOLLOW_MAX).catch((error) => {
+      const problem = error instanceof ApiError ? error.problem : undefined;
+      if (!problem || (!problem.retryable && problem.status !== undefined)) throw error;
+      output.err(`halo: ${printable(error.message)}; retrying\n`);
+      return { items: [] };
+    }));
   }
 }
 

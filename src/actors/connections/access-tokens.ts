@@ -104,12 +104,10 @@ export class AccessTokens {
    */
   private joinOrStartRefresh(refresh: Refresh, isClaimed: boolean): Promise<void> {
     const { revision } = refresh.connection;
-    const known = this.running.get(revision);
-    if (known !== undefined) return known;
-    const work = isClaimed ? delay(this.services.clock, POLL_MS) : this.refresh(refresh);
-    const running = work.finally(() => this.running.delete(revision));
-    this.running.set(revision, running);
-    return running;
+    return this.running.getOrInsertComputed(revision, () => {
+      const work = isClaimed ? delay(this.services.clock, POLL_MS) : this.refresh(refresh);
+      return work.finally(() => this.running.delete(revision));
+    });
   }
 
   /** Waits for `work`, but at most `ms`. The work continues after that. */

@@ -226,9 +226,9 @@ export class ApprovalsDraft {
 
   /** Identifies the request on any replica, without storing it. */
   hmacOf(input: NormalizedDecide): string {
-    const hmac = this.hmacs.get(input) ?? this.recorder.hmac(labelOf(input), canonical(input));
-    this.hmacs.set(input, hmac);
-    return hmac;
+    return this.hmacs.getOrInsertComputed(input, () =>
+      this.recorder.hmac(labelOf(input), canonical(input)),
+    );
   }
 
   /** Limits an approval by a temporary approver, so that it ends with their role. */

@@ -233,8 +233,7 @@ export class EditProgress {
 
   private hasWaited({ id }: StoredEdit, forMs: number): boolean {
     const nowMs = this.environment.clock.monotonicMs();
-    const sinceMs = this.waitingSinceMs.get(id) ?? nowMs;
-    this.waitingSinceMs.set(id, sinceMs);
+    const sinceMs = this.waitingSinceMs.getOrInsert(id, nowMs);
     return nowMs - sinceMs >= forMs;
   }
 }

@@ -56,35 +56,31 @@ export async function waitForGateways(
   let settledAtMs = startMs + SETTLE_MS;
   let hasSeenSharing = false;
   let periodMs = FIRST_PERIOD_MS / 2;
-  const release = keepProcessAlive();
-  try {
-    for (; ; await delay(clock, periodMs)) {
-      const waitedMs = clock.monotonicMs() - startMs;
-      const pollMaxMs = Math.max(FIRST_POLL_MAX_MS, Math.min(waitedMs, forMs - waitedMs));
-      const polled = await poll(api.limitedTo(Math.ceil(pollMaxMs)), position);
-      const nowMs = clock.monotonicMs();
-      const isTimeUp = nowMs - startMs >= forMs;
-      if (polled instanceof ApiError) {
-        if (isTimeUp || FINAL_STATUSES.includes(polled.problem.status ?? 0))
-          throw unconfirmed(polled);
-        periodMs = WAIT_PERIOD_MS;
-        continue;
-      }
-      const { status, isCurrent } = polled;
-      // A process that moves to another replica briefly counts twice, as if it shared its token.
-      if (status.sharedWithoutIdentity && !hasSeenSharing) {
-        hasSeenSharing = true;
-        settledAtMs = nowMs + SETTLE_MS;
-      }
-      const hasNoGateways = status.connected === 0 && status.notConnected.length === 0;
-      const isComplete = hasNoGateways || isFullyAcknowledged(status, connectedOnly);
-      const isSettled = nowMs >= settledAtMs || (isCurrent && !status.sharedWithoutIdentity);
-      if (isTimeUp || (isComplete && isSettled)) return status;
-      onWaiting?.(status);
-      periodMs = isCurrent ? Math.min(2 * periodMs, WAIT_PERIOD_MS) : WAIT_PERIOD_MS;
+  using _alive = keepProcessAlive();
+  for (; ; await delay(clock, periodMs)) {
+    const waitedMs = clock.monotonicMs() - startMs;
+    const pollMaxMs = Math.max(FIRST_POLL_MAX_MS, Math.min(waitedMs, forMs - waitedMs));
+    const polled = await poll(api.limitedTo(Math.ceil(pollMaxMs)), position);
+    const nowMs = clock.monotonicMs();
+    const isTimeUp = nowMs - startMs >= forMs;
+    if (polled instanceof ApiError) {
+      if (isTimeUp || FINAL_STATUSES.includes(polled.problem.status ?? 0))
+        throw unconfirmed(polled);
+      periodMs = WAIT_PERIOD_MS;
+      continue;
     }
-  } finally {
-    release();
+    const { status, isCurrent } = polled;
+    // A process that moves to another replica briefly counts twice, as if it shared its token.
+    if (status.sharedWithoutIdentity && !hasSeenSharing) {
+      hasSeenSharing = true;
+      settledAtMs = nowMs + SETTLE_MS;
+    }
+    const hasNoGateways = status.connected === 0 && status.notConnected.length === 0;
+    const isComplete = hasNoGateways || isFullyAcknowledged(status, connectedOnly);
+    const isSettled = nowMs >= settledAtMs || (isCurrent && !status.sharedWithoutIdentity);
+    if (isTimeUp || (isComplete && isSettled)) return status;
+    onWaiting?.(status);
+    periodMs = isCurrent ? Math.min(2 * periodMs, WAIT_PERIOD_MS) : WAIT_PERIOD_MS;
   }
 }
 

@@ -13,10 +13,7 @@ export class SharedNames {
   /** Returns the interned copy of each name. */
   of(names: readonly string[]): readonly string[] {
     return names.map((name) => {
-      const known = this.names.get(name);
-      if (known !== undefined) return known;
-      this.names.set(name, name);
-      return name;
+      return this.names.getOrInsert(name, name);
     });
   }
 }

@@ -30,12 +30,12 @@ import { reportStatus } from './status-report.js';
  */
 export class GatewayService implements Service {
   readonly hasLiveHttpThread = false;
-  readonly fatal: Promise<string>;
+  private readonly failure = Promise.withResolvers<string>();
+  readonly fatal = this.failure.promise;
   /** The listener's URL; empty until `start` resolves. */
   url = '';
   /** Resolves when the gateway is ready, or has stopped. */
   ready: Promise<void> = Promise.resolve();
-  private reportFatal: (reason: string) => void = () => undefined;
   private gateway: Gateway | undefined;
   private metrics: MetricsListener | undefined;
   private watches: Timer[] = [];
@@ -46,11 +46,7 @@ export class GatewayService implements Service {
     private readonly options: GatewayOptions,
     private readonly log: Log,
     private readonly clock: Clock = systemClock,
-  ) {
-    this.fatal = new Promise((resolve) => {
-      this.reportFatal = resolve;
-    });
-  }
+  ) {}
 
   /** Starts the gateway. If `servesMetrics` is false, the caller serves `metricFamilies`. */
   async start({ servesMetrics = true } = {}): Promise<void> {
@@ -95,7 +91,7 @@ export class GatewayService implements Service {
     const addresses = { url: this.url, metricsUrl: this.metrics?.url ?? '', ...egress };
     log.info(addresses, 'Listening.');
     this.ready = this.announce(gateway, addresses).catch((error: unknown) => {
-      if (!this.isStopping) this.reportFatal(`cannot write the ready file: ${describe(error)}`);
+      if (!this.isStopping) this.failure.resolve(`cannot write the ready file: ${describe(error)}`);
     });
   }
 

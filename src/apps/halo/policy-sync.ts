@@ -63,16 +63,12 @@ export interface Source {
 
 export async function syncPolicy(directory: string, source: Source): Promise<CommandOutput> {
   await mkdir(directory, { recursive: true });
-  const lock = await lockDirectory({
+  using _lock = await lockDirectory({
     dataDir: directory,
     fileSystem: systemFileSystem,
     random: systemRandom,
   });
-  try {
-    return await syncLocked(directory, source);
-  } finally {
-    lock.release();
-  }
+  return await syncLocked(directory, source);
 }
 
 async function syncLocked(directory: string, source: Source): Promise<CommandOutput> {

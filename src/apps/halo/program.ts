@@ -255,12 +255,8 @@ async function callServer(
 
 /** Keeps the process alive, because the timers and ports that `work` starts do not. */
 async function withKeepAlive<T>(work: () => Promise<T>): Promise<T> {
-  const allowExit = keepProcessAlive();
-  try {
-    return await work();
-  } finally {
-    allowExit();
-  }
+  using _alive = keepProcessAlive();
+  return await work();
 }
 
 function readableText({ text, sentence }: CommandOutput, { columns }: Console): string {

@@ -42,12 +42,10 @@ export class Comparison {
   add({ summary }: FoundPair): void {
     const { candidate, model = null, failure, cause, answer, production } = summary;
     const key = JSON.stringify([candidate, model]);
-    let tally = this.rows.get(key);
-    if (tally === undefined) {
+    const tally = this.rows.getOrInsertComputed(key, () => {
       const sides = { answers: new SideSamples(), production: new SideSamples() };
-      tally = { candidate, model, pairs: 0, failed: {}, failedCost: 0, ...sides };
-      this.rows.set(key, tally);
-    }
+      return { candidate, model, pairs: 0, failed: {}, failedCost: 0, ...sides };
+    });
     tally.pairs += 1;
     if (failure === undefined) {
       tally.answers.add(answer);

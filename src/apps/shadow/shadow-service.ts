@@ -35,9 +35,9 @@ import type { ShadowFrontControl, ShadowFrontData } from './serve-front.js';
 const COUNTS = { actors: 1, front: 1 } as const;
 
 export class ShadowService extends ThreadedService<ShadowOptions, ShadowFrontControl> {
+  private readonly firstReady = Promise.withResolvers<ReadyFacts>();
   /** Resolves once it is ready for the first time. */
-  readonly ready: Promise<ReadyFacts>;
-  private reportReady: (facts: ReadyFacts) => void = () => undefined;
+  readonly ready = this.firstReady.promise;
   private tokenWatch: AdminTokensWatch | undefined;
   private tokens: readonly AdminToken[] = [];
   private readiness: Readiness = { ready: false, reasons: ['starting'] };
@@ -48,9 +48,6 @@ export class ShadowService extends ThreadedService<ShadowOptions, ShadowFrontCon
     private readonly frontEntry = programFile('apps/shadow/front-thread.js'),
   ) {
     super(options, log);
-    this.ready = new Promise((resolve) => {
-      this.reportReady = resolve;
-    });
   }
 
   protected closeWatchers(): void {
@@ -159,7 +156,7 @@ export class ShadowService extends ThreadedService<ShadowOptions, ShadowFrontCon
         this.readiness = readiness;
         await this.updateHttpThread();
       },
-      onReady: (facts) => this.reportReady(facts),
+      onReady: this.firstReady.resolve,
     };
   }
 

@@ -59,11 +59,7 @@ function hasCarriageReturn(head: Buffer): boolean {
 
 /** Reads enough bytes to include the whole first record. */
 async function readHead({ path }: ChainFile): Promise<Buffer> {
-  const file = await open(path);
-  try {
-    const { buffer, bytesRead } = await file.read(Buffer.alloc(RECORD_BYTES_MAX + 2));
-    return buffer.subarray(0, bytesRead);
-  } finally {
-    await file.close();
-  }
+  await using file = await open(path);
+  const { buffer, bytesRead } = await file.read(Buffer.alloc(RECORD_BYTES_MAX + 2));
+  return buffer.subarray(0, bytesRead);
 }

@@ -21,13 +21,7 @@ const UNKNOWN_PART = /[$`{(%]/;
  * text, and the shortest guess comes first.
  */
 export function byKnownText(guesses: readonly string[]): Map<string, string[]> {
-  const groups = new Map<string, string[]>();
-  for (const guess of guesses) {
-    const text = guess.replace(PLACEHOLDER, '');
-    const group = groups.get(text) ?? [];
-    group.push(guess);
-    groups.set(text, group);
-  }
+  const groups = Map.groupBy(guesses, (guess) => guess.replace(PLACEHOLDER, ''));
   for (const group of groups.values()) group.sort((one, other) => one.length - other.length);
   return groups;
 }

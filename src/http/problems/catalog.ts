@@ -11,9 +11,8 @@ export function catalogOf(
   const named = routes.flatMap((route) => route.problems);
   const catalog = new Map<string, Problem>();
   for (const problem of [...Object.values(httpProblems), ...named]) {
-    const known = catalog.get(problem.code) ?? problem;
+    const known = catalog.getOrInsert(problem.code, problem);
     if (known !== problem) throw new Error(`two problems have the code ${problem.code}`);
-    catalog.set(problem.code, problem);
   }
   return catalog;
 }

@@ -214,11 +214,10 @@ function problemResponses(problems: readonly Problem[], dialect?: Dialect): Reco
   const content = dialect
     ? { [dialect.mediaType]: { schema: { type: 'object' } } }
     : { [PROBLEM_MEDIA_TYPE]: { schema: { $ref: '#/components/schemas/Problem' } } };
-  const byStatus = new Map<number, Problem[]>();
-  for (const problem of problems) {
-    const { status } = dialect?.problem(problemDetails(problem, '')) ?? problem;
-    byStatus.set(status, [...(byStatus.get(status) ?? []), problem]);
-  }
+  const byStatus = Map.groupBy(
+    problems,
+    (problem) => (dialect?.problem(problemDetails(problem, '')) ?? problem).status,
+  );
   return Object.fromEntries(
     [...byStatus].map(([status, together]) => [
       String(status),

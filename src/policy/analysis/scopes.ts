@@ -98,9 +98,7 @@ export function indexOf(scopes: readonly Scope[]): Map<string, number[]> {
   for (const [number, scope] of scopes.entries()) {
     const rarest = scope.reduce((one, other) => (shared(other) < shared(one) ? other : one));
     for (const mark of rarest) {
-      const numbers = index.get(mark);
-      if (numbers === undefined) index.set(mark, [number]);
-      else numbers.push(number);
+      index.getOrInsert(mark, []).push(number);
     }
   }
   return index;

@@ -60,10 +60,10 @@ function listsIn(settings: readonly Setting[]) {
     }
     const list = name.slice(0, match.index);
     const position = Number(match[1]);
-    const items = lists.get(list) ?? new Map<number, Item>();
-    const item = items.get(position) ?? { position, settings: [] };
+    const item = lists
+      .getOrInsert(list, new Map())
+      .getOrInsert(position, { position, settings: [] });
     item.settings.push({ ...setting, name: name.slice(match.index + match[0].length) });
-    lists.set(list, items.set(position, item));
   }
   return { lists, others };
 }
@@ -105,12 +105,7 @@ function pairsOf(before: readonly Item[], after: readonly Item[]): Map<Item, Ite
   const left = new Set(before);
   for (const hasSecrets of [true, false]) {
     const keyOf = (item: Item): string => JSON.stringify(factsOf(item, hasSecrets).sort());
-    const equal = new Map<string, Item[]>();
-    for (const item of [...left].reverse()) {
-      const others = equal.get(keyOf(item)) ?? [];
-      others.push(item);
-      equal.set(keyOf(item), others);
-    }
+    const equal = Map.groupBy([...left].reverse(), keyOf);
     for (const item of after.filter((one) => !pairs.has(one))) {
       const old = equal.get(keyOf(item))?.pop();
       if (old !== undefined && left.delete(old)) pairs.set(item, old);

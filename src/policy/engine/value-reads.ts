@@ -20,10 +20,7 @@ export interface ValueRead {
 
 /** Combines the policies' observations into one read per path. */
 export function mergeObservations(observations: readonly Observation[]): ValueRead[] {
-  const byPath = new Map<string, Observation[]>();
-  for (const one of observations) {
-    if (!byPath.get(one.path)?.push(one)) byPath.set(one.path, [one]);
-  }
+  const byPath = Map.groupBy(observations, ({ path }) => path);
   return [...byPath].map(([path, all]) => {
     const literals = [...new Set(all.flatMap(({ literal }) => literal ?? []))];
     const patterns = all.flatMap(({ pattern }) => (pattern === undefined ? [] : [pattern]));

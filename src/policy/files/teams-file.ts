@@ -131,7 +131,7 @@ export const teamsFile: SettingsFile<Teams> = {
 export function indexTeams(all: readonly Team[]): Teams {
   const byMember = new Map<string, number[]>();
   for (const [index, team] of all.entries()) {
-    for (const key of keysOf(team)) byMember.set(key, [...(byMember.get(key) ?? []), index]);
+    for (const key of keysOf(team)) byMember.getOrInsert(key, []).push(index);
   }
   return { all, byMember };
 }

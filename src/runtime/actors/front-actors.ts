@@ -25,8 +25,10 @@ export class FrontActors {
 
   attach(thread: string, actors: readonly string[], port: MessagePort): void {
     const { clock, isWrite, onBroadcast } = this;
-    const channel = this.channels.get(thread) ?? new ActorChannel(clock, isWrite, onBroadcast);
-    this.channels.set(thread, channel);
+    const channel = this.channels.getOrInsertComputed(
+      thread,
+      () => new ActorChannel(clock, isWrite, onBroadcast),
+    );
     port.on('message', (message: FromActorThread) => channel.receive(message));
     channel.attach(port);
     for (const actor of actors) this.hosts.set(actor, channel);

@@ -97,13 +97,11 @@ async function writeAndRename(path: string, mode: number): Promise<AtomicFile> {
 
 /** Makes a rename in a folder durable, unless its file system cannot (`EINVAL`). */
 export async function syncFolder(path: string): Promise<void> {
-  const folder = await open(path, 'r');
+  await using folder = await open(path, 'r');
   try {
     await fsyncHandle(folder);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EINVAL') throw error;
-  } finally {
-    await folder.close();
   }
 }
 

@@ -64,8 +64,7 @@ export class ThreadTerms {
       pending.add(working);
       return working.finally(() => pending.delete(working));
     };
-    const works = this.followers.get(lease) ?? new Set();
-    this.followers.set(lease, works.add(stoppable));
+    const works = this.followers.getOrInsert(lease, new Set()).add(stoppable);
     const current = this.running.get(lease);
     if (current !== undefined) this.start(current, stoppable);
     return async () => {

@@ -78,12 +78,11 @@ export class SharedView<T extends StoreTypes> {
     definition: AnySharedStreams<T['record']>,
     onApplied?: (count: number) => void,
   ): SharedView<T> {
-    const views = viewsByStore.get(store) ?? new Map<object, unknown>();
-    viewsByStore.set(store, views);
-    const view =
-      (views.get(definition) as SharedView<T> | undefined) ??
-      new SharedView(definition, store, () => views.delete(definition), onApplied);
-    views.set(definition, view);
+    const views = viewsByStore.getOrInsert(store, new Map<object, unknown>());
+    const view = views.getOrInsertComputed(
+      definition,
+      () => new SharedView(definition, store, () => views.delete(definition), onApplied),
+    ) as SharedView<T>;
     view.users += 1;
     return view;
   }

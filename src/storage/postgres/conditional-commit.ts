@@ -189,8 +189,7 @@ const statements = new Map<string, Statement>();
 function statementOf(conditions: readonly Filled[], writes: readonly Filled[]): Write {
   const parts = [...conditions, ...writes];
   const name = `halo_commit_if_${parts.map(([{ letter }]) => letter).join('')}`;
-  let statement = statements.get(name);
-  if (statement === undefined) {
+  const statement = statements.getOrInsertComputed(name, () => {
     const texts = numbered(parts);
     const text = `
       WITH checked AS MATERIALIZED (
@@ -199,9 +198,8 @@ function statementOf(conditions: readonly Filled[], writes: readonly Filled[]): 
         FROM halo_store, (SELECT (date_part('epoch', clock_timestamp()) * 1000)::int8 AS ms) now
       )${texts.slice(conditions.length).map(asQuery).join('')}
       SELECT ms, is_valid, durable FROM checked`;
-    statement = { name, text };
-    statements.set(name, statement);
-  }
+    return { name, text };
+  });
   return [statement, parts.flatMap(([, values]) => values)];
 }
 

@@ -32,11 +32,10 @@ const dates = new Map<string, Intl.DateTimeFormat>();
 
 /** The local date according to `Intl`. */
 function dateOf(zone: string, ms: number): string {
-  let format = dates.get(zone);
-  if (format === undefined) {
-    format = new Intl.DateTimeFormat('en-CA', { timeZone: zone, dateStyle: 'short' });
-    dates.set(zone, format);
-  }
+  const format = dates.getOrInsertComputed(
+    zone,
+    () => new Intl.DateTimeFormat('en-CA', { timeZone: zone, dateStyle: 'short' }),
+  );
   return format.format(ms);
 }
 

@@ -94,7 +94,9 @@ class Tour {
       const key = `${/^Kill…|^Search/.test(label) ? '' : this.patternOf(path)} ${label}`;
       if (label === '' || OTHER_BUTTONS.test(label) || this.pressed.has(key)) continue;
       this.pressed.add(key);
-      const button = buttons.filter({ hasText: new RegExp(`^\\s*${escaped(label)}\\s*$`) }).first();
+      const button = buttons
+        .filter({ hasText: new RegExp(`^\\s*${RegExp.escape(label)}\\s*$`) })
+        .first();
       // A button that is not available opens a dialog with the reason.
       await button.click({ force: true });
       if (!(await tab.dialog.isVisible())) continue;
@@ -154,10 +156,6 @@ async function otherTabs({ page }: ConsoleTab): Promise<string[]> {
   const links = page.locator('.page-tabs a[href*="tab="]');
   const hrefs = await links.evaluateAll((all) => all.map((one: any) => one.pathname + one.search));
   return hrefs.slice(1).map((href) => href.slice('/console'.length));
-}
-
-function escaped(text: string): string {
-  return text.replace(/[$()*+.?[\\\]^{|}]/g, '\\$&');
 }
 
 async function fillRequired({ dialog }: ConsoleTab): Promise<void> {

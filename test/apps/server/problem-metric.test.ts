@@ -33,10 +33,8 @@ t.test('problems are counted by code, and checks that hang become a problem', as
   const disks = { labels: DISK, value: 2 };
   t.strictSame(await scrape(0), [disks]);
   t.strictSame([await scrape(10), runs], [[disks], 1], 'close scrapes share a run');
-  let finish: (problems: readonly ProblemKind[]) => void = () => undefined;
-  result = new Promise((resolve) => {
-    finish = resolve;
-  });
+  const { promise, resolve: finish } = Promise.withResolvers<readonly ProblemKind[]>();
+  result = promise;
   t.strictSame(await scrape(15_000), [disks]);
   t.strictSame(await scrape(20_000), [disks, { labels: FAILED, value: 1 }]);
   t.equal(runs, 2, 'runs do not pile up');

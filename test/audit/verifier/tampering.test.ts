@@ -144,10 +144,7 @@ t.test('the earliest of several faults is reported, even if it is found last', a
     .replace('hunter', 'gather')
     .replace('dev', 'vex')
     .replace(/"at":"2/, '"at":"3');
-  let release = (): void => {};
-  const held = new Promise<void>((resolve) => {
-    release = resolve;
-  });
+  const { promise: held, resolve: release } = Promise.withResolvers<void>();
   const result = verifyLines(chunksOf(Buffer.from(exportOf(changed)), 1), {
     pins: {},
     endsAtHead: false,

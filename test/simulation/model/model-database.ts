@@ -190,8 +190,10 @@ export class ModelDatabase {
     for (const { stream: name, key, body } of appends) {
       this.newestId += 1;
       const record = { stream: name, id: this.newestId, batch, key, body };
-      const stream = this.streams.get(name) ?? { records: [], marks: new Map<number, string>() };
-      this.streams.set(name, stream);
+      const stream = this.streams.getOrInsertComputed(name, () => ({
+        records: [],
+        marks: new Map<number, string>(),
+      }));
       stream.marks.set(record.id, batch);
       for (const list of [stream.records, written]) {
         const replaced =

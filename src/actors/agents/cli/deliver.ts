@@ -53,31 +53,27 @@ export async function keepFresh(
   output: Output,
   clock: Clock,
 ): Promise<never> {
-  const release = keepProcessAlive();
+  using _alive = keepProcessAlive();
   let validUntilMs = Number.NEGATIVE_INFINITY;
   const bounds = { backoffMinMs: PAUSE_MIN_MS, backoffMaxMs: RETRY_PAUSE_MAX_MS };
   let failures = 0;
-  try {
-    for (;;) {
-      let pauseMs: number;
-      try {
-        const lifetimeMs = await renew();
-        validUntilMs = clock.wallMs() + lifetimeMs;
-        pauseMs = Math.max(lifetimeMs / 2, PAUSE_MIN_MS);
-        failures = 0;
-      } catch (error) {
-        if (!(error instanceof ApiError)) throw error;
-        const { status = 503 } = error.problem;
-        const isRejection = status < 500 && status !== 429;
-        if (isRejection && clock.wallMs() >= validUntilMs) throw error;
-        failures += 1;
-        pauseMs = backoffMs(failures, bounds);
-        output.err(`halo: ${printable(error.message)} (retrying in ${pauseMs / 1000} s)\n`);
-      }
-      await pause(clock, pauseMs);
+  for (;;) {
+    let pauseMs: number;
+    try {
+      const lifetimeMs = await renew();
+      validUntilMs = clock.wallMs() + lifetimeMs;
+      pauseMs = Math.max(lifetimeMs / 2, PAUSE_MIN_MS);
+      failures = 0;
+    } catch (error) {
+      if (!(error instanceof ApiError)) throw error;
+      const { status = 503 } = error.problem;
+      const isRejection = status < 500 && status !== 429;
+      if (isRejection && clock.wallMs() >= validUntilMs) throw error;
+      failures += 1;
+      pauseMs = backoffMs(failures, bounds);
+      output.err(`halo: ${printable(error.message)} (retrying in ${pauseMs / 1000} s)\n`);
     }
-  } finally {
-    release();
+    await pause(clock, pauseMs);
   }
 }
 

@@ -117,18 +117,18 @@ export class WorkloadVerifier {
 
   private keysOf(entry: Workload): IssuerKeys {
     const name = sourceName(entry);
-    const keys =
-      this.issuers.get(name) ??
-      new IssuerKeys(
-        () => loadKeys(entry, this.filesDir, this.services),
-        this.services.clock,
-        (error) => {
-          const fields = { workload: entry.name, why: (error as Error).message };
-          this.log.warn(fields, 'Failed to load workload keys. The last good keys stay in use.');
-        },
-      );
-    this.issuers.set(name, keys);
-    return keys;
+    return this.issuers.getOrInsertComputed(
+      name,
+      () =>
+        new IssuerKeys(
+          () => loadKeys(entry, this.filesDir, this.services),
+          this.services.clock,
+          (error) => {
+            const fields = { workload: entry.name, why: (error as Error).message };
+            this.log.warn(fields, 'Failed to load workload keys. The last good keys stay in use.');
+          },
+        ),
+    );
   }
 
   private dropUnusedKeys(entries: readonly Workload[]): void {

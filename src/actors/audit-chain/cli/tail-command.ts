@@ -54,14 +54,10 @@ export async function tailAudit(
   }
   if (followMs === undefined) return undefined;
   const endMs = clock.monotonicMs() + followMs;
-  const release = keepProcessAlive();
-  try {
-    for (let after = nextAfter(newest, -1); clock.monotonicMs() < endMs;) {
-      await delay(clock, Math.min(FOLLOW_PERIOD_MS, Math.max(0, endMs - clock.monotonicMs())));
-      after = await showNew(source, { after, filter }, output, recordText);
-    }
-  } finally {
-    release();
+  using _alive = keepProcessAlive();
+  for (let after = nextAfter(newest, -1); clock.monotonicMs() < endMs;) {
+    await delay(clock, Math.min(FOLLOW_PERIOD_MS, Math.max(0, endMs - clock.monotonicMs())));
+    after = await showNew(source, { after, filter }, output, recordText);
   }
   return undefined;
 }

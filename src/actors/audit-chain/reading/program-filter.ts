@@ -28,7 +28,7 @@ export class ProgramFilter {
 
   constructor(program: string) {
     this.program = plainName(program);
-    const letters = [...this.program].map((one) => one.replace(/[^\w]/, '\\$&'));
+    const letters = [...this.program].map((one) => RegExp.escape(one));
     this.word = new RegExp(`(?<!(?<!\\\\)\\w)${letters.join(QUOTES)}(?!\\w)`, 'i');
   }
 

@@ -9,7 +9,6 @@ export class SameRequests {
   /** The result of `work`, which runs only for the first request of this kind and payload. */
   once<Result>(kind: string, payload: unknown, work: () => Result): Result {
     const key = `${kind} ${JSON.stringify(payload)}`;
-    if (!this.results.has(key)) this.results.set(key, work());
-    return this.results.get(key) as Result;
+    return this.results.getOrInsertComputed(key, work) as Result;
   }
 }

@@ -275,8 +275,9 @@ export class CallDocuments implements CallStore {
   private async openBlocks(): Promise<CallBlocks | undefined> {
     const { dataDir } = this.store;
     if (dataDir === undefined) return undefined;
-    const summaries: BlockSummary[] = [];
-    for await (const { body } of this.all(BLOCK_KIND)) summaries.push(fromJson(body));
+    const summaries = await Array.fromAsync(this.all(BLOCK_KIND), ({ body }) =>
+      fromJson<BlockSummary>(body),
+    );
     return CallBlocks.open(
       activityFolder(dataDir),
       summaries,

@@ -76,8 +76,6 @@ export class MembershipsDraft {
   }
 
   set(group: number, person: number, isIn: boolean): void {
-    const changed = this.changed.get(group) ?? new Map<number, boolean>();
-    changed.set(person, isIn);
-    this.changed.set(group, changed);
+    this.changed.getOrInsert(group, new Map<number, boolean>()).set(person, isIn);
   }
 }

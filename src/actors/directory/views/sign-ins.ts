@@ -146,8 +146,7 @@ export class SignIns {
   }
 
   private interned(groups: readonly string[]): string[] {
-    for (const name of groups) if (!this.names.has(name)) this.names.set(name, name);
-    return groups.map((name) => this.names.get(name) ?? name);
+    return groups.map((name) => this.names.getOrInsert(name, name));
   }
 }
 

@@ -73,7 +73,7 @@ export async function profilesOfUser(
   const assigned = new Map<string | undefined, string[]>();
   await scan(at, clock, { after: 0, user, withSignIns: true }, ({ id, name }) => {
     const deviceVersion = assignVersion(profiles, staging, id, teams)?.version;
-    assigned.set(deviceVersion, [...(assigned.get(deviceVersion) ?? []), name]);
+    assigned.getOrInsert(deviceVersion, []).push(name);
     return true;
   });
   const usual = assigned.size > 0 ? [...assigned.keys()] : [stableVersion(profiles, staging)];

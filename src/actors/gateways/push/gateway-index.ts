@@ -10,9 +10,7 @@ export class GatewayIndex {
   private readonly byCredential = new Map<string, Set<PushConnection>>();
 
   add(stream: PushConnection): void {
-    const streams = this.byCredential.get(stream.credential);
-    if (streams === undefined) this.byCredential.set(stream.credential, new Set([stream]));
-    else streams.add(stream);
+    this.byCredential.getOrInsert(stream.credential, new Set()).add(stream);
   }
 
   remove(stream: PushConnection): void {
@@ -33,11 +31,11 @@ export class GatewayIndex {
     const found = new Map<string, Summary>();
     for (const streams of this.byCredential.values()) {
       for (const { gateway, acknowledged, processHeader } of streams) {
-        let summary = found.get(gateway);
-        if (summary === undefined) {
-          summary = { gateway, connections: 0, ackVersion: acknowledged };
-          found.set(gateway, summary);
-        }
+        const summary = found.getOrInsertComputed(gateway, () => ({
+          gateway,
+          connections: 0,
+          ackVersion: acknowledged,
+        }));
         summary.connections += 1;
         summary.ackVersion = Math.min(summary.ackVersion, acknowledged);
         if (withProcesses && processHeader) {

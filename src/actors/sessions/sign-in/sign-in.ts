@@ -185,13 +185,11 @@ export class SignIn {
     ask: Ask,
   ): Promise<Finished> {
     const attempt = digestOf(callback.state ?? '');
-    const finishing =
-      this.finishing.get(attempt) ??
+    return this.finishing.getOrInsertComputed(attempt, () =>
       this.signIn(provider, callback, state, { attempt, ask }).finally(() =>
         this.finishing.delete(attempt),
-      );
-    this.finishing.set(attempt, finishing);
-    return finishing;
+      ),
+    );
   }
 
   private async signIn(

@@ -234,10 +234,7 @@ async function send(
 ): Promise<Outcome> {
   const upstream = new Upstream(settings, clock);
   const { mask } = upstream;
-  let resolve = (_: Outcome): void => undefined;
-  const promise = new Promise<Outcome>((settle) => {
-    resolve = settle;
-  });
+  const { promise, resolve } = Promise.withResolvers<Outcome>();
   const error = Object.assign(new Error('timeout'), { code: 'ETIMEDOUT' });
   const timer = clock.schedule(() => resolve({ error }), CHECK_MS);
   let status = 0;

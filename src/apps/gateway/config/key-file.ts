@@ -36,8 +36,10 @@ export function watchKeyFiles(
   return repeat(clock, RELOAD_EVERY_MS, async () => {
     const rejections = new Set<string>();
     for (const file of files()) {
-      const faults = series.get(file) ?? new FaultSeries(log, clock, { path: file.path });
-      series.set(file, faults);
+      const faults = series.getOrInsertComputed(
+        file,
+        () => new FaultSeries(log, clock, { path: file.path }),
+      );
       try {
         const key = await file.read();
         if (key !== file.key) log.info({ path: file.path }, 'Loaded a new key.');

@@ -76,8 +76,7 @@ export async function runBackup(request: BackupRequest, console: Console): Promi
 export async function planBackup(request: BackupRequest, console: Console): Promise<BackupPlan> {
   const setup = await readSetup(setupPath(request.directory), console);
   const folder = resolve(request.folder);
-  const named: NamedFile[] = [];
-  for await (const file of namedFiles(setup)) named.push(file);
+  const named = await Array.fromAsync(namedFiles(setup));
   await requireUsable(folder, setup, named);
   return { setup, folder, named, withKeys: request.withKeys, progress: request.progress };
 }

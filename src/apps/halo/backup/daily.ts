@@ -18,7 +18,7 @@ import { isPresent } from '#runtime/files/is-present.js';
 import { makeFolder } from '#runtime/files/make-folder.js';
 import { systemRandom } from '#runtime/random.js';
 import { systemClock } from '#runtime/time/clock.js';
-import { type DirectoryLock, lockDirectory } from '#storage/file/directory/directory-lock.js';
+import { type DisposableLock, lockDirectory } from '#storage/file/directory/directory-lock.js';
 import { setupPath } from '../up/options.js';
 import { type Backup, type BackupRequest, makeBackup, planBackup, reportBackup } from './backup.js';
 import { requireSpace } from './free-space.js';
@@ -40,7 +40,7 @@ export async function runDailyBackup(
     throw new UsageError(`${directory} is not a setup: name the directory of \`halo init\``);
   }
   const statusFile = resolve(directory, BACKUP_STATUS_FILE);
-  const lock = await lockBackups(dirname(statusFile));
+  using _lock = await lockBackups(dirname(statusFile));
   const before = await readBackupStatus(statusFile);
   // If the data's disk is full, a backup to another disk matters more than its report.
   const save = (status: BackupStatus): Promise<void> =>
@@ -58,12 +58,10 @@ export async function runDailyBackup(
   } catch (error) {
     await saveFailure((error as Error).message);
     throw error;
-  } finally {
-    lock.release();
   }
 }
 
-async function lockBackups(folder: string): Promise<DirectoryLock> {
+async function lockBackups(folder: string): Promise<DisposableLock> {
   makeFolder(folder);
   const options = { dataDir: folder, fileSystem: systemFileSystem, random: systemRandom };
   return lockDirectory(options).catch((error: unknown) => {

@@ -116,10 +116,7 @@ export async function reapply(
 
 /** The server that runs on the staged data for as long as `reapply` needs it. */
 class PrivateServer extends Server {
-  private announceUrl: (url: string) => void = () => undefined;
-  private readonly ready = new Promise<string>((resolve) => {
-    this.announceUrl = resolve;
-  });
+  private readonly ready = Promise.withResolvers<string>();
 
   /** Its options are not the operator’s, so they are no change of configuration. */
   protected override readonly auditsConfiguration = false;
@@ -132,13 +129,13 @@ class PrivateServer extends Server {
 
   private async url(): Promise<string> {
     const failed = Promise.race([this.fatal, delay(systemClock, READY_WITHIN_MS)]);
-    const url = await Promise.race([this.ready, failed.then(() => undefined)]);
+    const url = await Promise.race([this.ready.promise, failed.then(() => undefined)]);
     if (url !== undefined) return url;
     const message = 'the restored server did not become ready: run `halo policy check`';
     throw new CodedError('store_unavailable', message);
   }
 
   protected override onReady({ url }: ReadyFacts): void {
-    this.announceUrl(url);
+    this.ready.resolve(url);
   }
 }

@@ -73,7 +73,7 @@ export async function runRestore(request: RestoreRequest, console: Console): Pro
   const setup = await readSetup(path, console, join(settings, ENVIRONMENT_FILE));
   const swap = new DataSwap(setup.dataDir);
   const restore = { ...request, folder, manifest, setup, swap, print };
-  const allowExit = keepProcessAlive();
+  using _alive = keepProcessAlive();
   let lock: DirectoryLock | undefined;
   try {
     if (!request.isDry) {
@@ -97,7 +97,6 @@ export async function runRestore(request: RestoreRequest, console: Console): Pro
     );
   } finally {
     lock?.release();
-    allowExit();
   }
 }
 

@@ -3,7 +3,7 @@
  * are commented out, and the new ones are appended.
  */
 import { existsSync } from 'node:fs';
-import { chmod, mkdtemp, realpath, rm, stat, writeFile } from 'node:fs/promises';
+import { chmod, mkdtempDisposable, realpath, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { TOKEN_KEY_NAME } from '#actors/agents/options.js';
@@ -87,15 +87,11 @@ export class NewSettings {
     }
     const old = await readText(join(setup.directory, ENVIRONMENT_FILE));
     const settings = new NewSettings(setup, database, old, environment);
-    const scratch = await mkdtemp(join(tmpdir(), 'halos-move-'));
-    try {
-      const draft = join(scratch, ENVIRONMENT_FILE);
-      await writeFile(draft, settings.text);
-      const server = await readServerOptions(setup.directory, environment, draft);
-      settings.checkpointFile = server.checkpointFile;
-    } finally {
-      await rm(scratch, { recursive: true });
-    }
+    await using scratch = await mkdtempDisposable(join(tmpdir(), 'halos-move-'));
+    const draft = join(scratch.path, ENVIRONMENT_FILE);
+    await writeFile(draft, settings.text);
+    const server = await readServerOptions(setup.directory, environment, draft);
+    settings.checkpointFile = server.checkpointFile;
     return settings;
   }
 

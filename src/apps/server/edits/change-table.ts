@@ -28,11 +28,7 @@ const MARK_WORDS = { denial: 'Denied', unlimited: 'No budget', rise: 'Large rise
  * mark, the rest become a single "Other limits change".
  */
 function groupsToShow(changes: readonly LimitChange[], max: number): LimitChange[] {
-  const same = new Map<string, LimitChange[]>();
-  for (const one of changes) {
-    const key = `${one.text} ${one.cell}`;
-    same.set(key, [...(same.get(key) ?? []), one]);
-  }
+  const same = Map.groupBy(changes, ({ text, cell }) => `${text} ${cell}`);
   const groups = [...same.values()].map((all) => ({ ...(all[0] as LimitChange), ...unionOf(all) }));
   return [...MARKS, undefined].flatMap((mark) => {
     const all = groups.filter((one) => one.mark === mark);

@@ -49,8 +49,11 @@ export async function limitChanges(
       const next = nexts[at] as EffectiveLimits;
       for (const change of [...callerChanges(old, next), ...models.changesOf(caller, old, next)]) {
         const key = `${change.isPrivate} ${change.text} ${change.cell}`;
-        const group = groups.get(key) ?? { ...change, callers: [], teams: new Set() };
-        groups.set(key, group);
+        const group = groups.getOrInsertComputed(key, () => ({
+          ...change,
+          callers: [],
+          teams: new Set(),
+        }));
         group.callers.push(label);
         group.teams.add(next.payingTeam);
       }

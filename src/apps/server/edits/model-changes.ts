@@ -69,12 +69,10 @@ export class ModelComparison {
   changesOf(caller: LimitedCaller, old: EffectiveLimits, next: EffectiveLimits): Change[] {
     const isWorkload = caller.agent !== undefined;
     const key = JSON.stringify([isWorkload, ...[old, next].map(signatureOf)]);
-    const changes = this.results.get(key) ?? [
+    return this.results.getOrInsertComputed(key, () => [
       ...this.listChanges(old.modelLists, next.modelLists),
       ...this.coverageChanges(isWorkload, old, next),
-    ];
-    this.results.set(key, changes);
-    return changes;
+    ]);
   }
 
   private listChanges(old: Lists, next: Lists): Change[] {

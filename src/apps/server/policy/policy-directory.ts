@@ -213,7 +213,7 @@ function tooManyFiles(path: string): Error {
 }
 
 async function readOne(directory: string, name: string): Promise<Buffer> {
-  const file = await open(join(directory, name), OPEN_FLAGS).catch(
+  await using file = await open(join(directory, name), OPEN_FLAGS).catch(
     (error: NodeJS.ErrnoException) => {
       if (error.code !== 'ELOOP') {
         throw new Error(`${name} cannot be read (${whyUnreadable(error)})`);
@@ -223,15 +223,11 @@ async function readOne(directory: string, name: string): Promise<Buffer> {
       );
     },
   );
-  try {
-    const stats = await file.stat();
-    if (!stats.isFile()) throw new Error(`${name} is not a regular file`);
-    if (stats.size > FILE_BYTES_MAX)
-      throw new Error(`${name} is larger than ${FILE_BYTES_MAX} bytes`);
-    return await file.readFile();
-  } finally {
-    await file.close();
-  }
+  const stats = await file.stat();
+  if (!stats.isFile()) throw new Error(`${name} is not a regular file`);
+  if (stats.size > FILE_BYTES_MAX)
+    throw new Error(`${name} is larger than ${FILE_BYTES_MAX} bytes`);
+  return await file.readFile();
 }
 
 function decodeFile(name: string, bytes: Buffer): PolicyFile {

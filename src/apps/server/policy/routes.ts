@@ -51,11 +51,8 @@ const getActivePolicy = defineRoute({
  */
 function byRule(counts: readonly RuleCount[]): Map<string, RuleCount[]> {
   const rank = ({ outcome }: RuleCount): number => RULE_OUTCOMES.indexOf(outcome);
-  const grouped = new Map<string, RuleCount[]>();
-  for (const count of counts.toSorted((one, other) => rank(one) - rank(other))) {
-    grouped.set(count.rule, [...(grouped.get(count.rule) ?? []), count]);
-  }
-  return grouped;
+  const ranked = counts.toSorted((one, other) => rank(one) - rank(other));
+  return Map.groupBy(ranked, ({ rule }) => rule);
 }
 
 const listPolicyRules = defineRoute({

@@ -29,6 +29,9 @@ export interface DirectoryLock {
   release(): void;
 }
 
+/** `using` releases the lock at the end of its block. */
+export type DisposableLock = DirectoryLock & Disposable;
+
 export interface DirectoryLockOptions {
   readonly dataDir: string;
   readonly fileSystem: FileSystem;
@@ -42,7 +45,7 @@ const TEMPORARY_NAME = /^lock-[0-9a-f]{16}\.tmp\.sock$/;
 const TEMPORARY_BYTES = 8;
 
 /** Rejects with `directory_held`, or `store_unavailable` if sockets cannot be created there. */
-export async function lockDirectory(options: DirectoryLockOptions): Promise<DirectoryLock> {
+export async function lockDirectory(options: DirectoryLockOptions): Promise<DisposableLock> {
   const { dataDir, fileSystem } = options;
   fileSystem.makeDirectory(dataDir);
   const directory = new LockedDirectory(options);
@@ -133,18 +136,17 @@ class LockedDirectory {
   }
 
   /** Removes the sockets left by earlier holders and by processes that crashed while claiming. */
-  hold(server: Server, number: number): DirectoryLock {
+  hold(server: Server, number: number): DisposableLock {
     for (const name of this.options.fileSystem.list(this.options.dataDir)) {
       const other = Number(LOCK_NAME.exec(name)?.[1] ?? number);
       if (other < number || TEMPORARY_NAME.test(name)) this.remove(name);
     }
     server.unref();
-    return {
-      release: () => {
-        server.close();
-        this.close();
-      },
+    const release = (): void => {
+      server.close();
+      this.close();
     };
+    return { release, [Symbol.dispose]: release };
   }
 
   close(): void {

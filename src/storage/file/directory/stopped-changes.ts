@@ -33,11 +33,7 @@ async function withDatabase<Result>(
 ): Promise<Result> {
   const { fileSystem = systemFileSystem, clock = systemClock, random = systemRandom } = options;
   const { dataDir, log = silentLog } = options;
-  const lock = await lockDirectory({ dataDir, fileSystem, random });
-  try {
-    const database = FileDatabase.open({ dataDir, fileSystem, clock, random, log });
-    return await work(database).finally(() => database.close());
-  } finally {
-    lock.release();
-  }
+  using _lock = await lockDirectory({ dataDir, fileSystem, random });
+  const database = FileDatabase.open({ dataDir, fileSystem, clock, random, log });
+  return await work(database).finally(() => database.close());
 }

@@ -78,10 +78,7 @@ t.test('a server that starts without its provider discovers it later', async (t)
 
 t.test('a hanging provider is called once, and sign-ins fail within ten seconds', async (t) => {
   const { browser, provider } = await startSignIn(t);
-  let release = (): void => undefined;
-  const held = new Promise<void>((resolve) => {
-    release = resolve;
-  });
+  const { promise: held, resolve: release } = Promise.withResolvers<void>();
   provider.before = () => held;
   const beganMs = Date.now();
   const pages = await Promise.all(Array.from({ length: 100 }, () => browser().open(LOGIN)));

@@ -131,12 +131,7 @@ function condensed(redos: readonly Redo[]): Redo[] {
  * restore. So a second run is safe, and undoes no later decision.
  */
 function withoutDone(redos: readonly Redo[], doneSinceRestore: readonly Redo[]): Redo[] {
-  const pendingByTarget = new Map<string, Repeat[]>();
-  for (const redo of redos.filter(isRepeat)) {
-    const list = pendingByTarget.get(redo.target) ?? [];
-    list.push(redo);
-    pendingByTarget.set(redo.target, list);
-  }
+  const pendingByTarget = Map.groupBy(redos.filter(isRepeat), ({ target }) => target);
   const done = new Set<Redo>();
   const changed = new Set<string>();
   for (const change of doneSinceRestore.filter(isRepeat)) {

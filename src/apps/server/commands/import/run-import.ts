@@ -20,7 +20,7 @@ import { systemFileSystem } from '#runtime/files/file-system.js';
 import { isPresent } from '#runtime/files/is-present.js';
 import { systemRandom } from '#runtime/random.js';
 import type { CopiedRow } from '#storage/copied-rows.js';
-import { type DirectoryLock, lockDirectory } from '#storage/file/directory/directory-lock.js';
+import { type DisposableLock, lockDirectory } from '#storage/file/directory/directory-lock.js';
 import { retire } from '#storage/file/directory/retired.js';
 import { StoppedStore } from '#storage/file/directory/stopped-store.js';
 import {
@@ -59,9 +59,8 @@ export async function runImport(
   console: Console,
 ): Promise<number> {
   const report = (message: string): void => console.err(`${program}: ${message}\n`);
-  let lock: DirectoryLock | undefined;
   try {
-    if (options.retire) lock = await lockUntilRetired(options.dataDir);
+    using _lock = options.retire ? await lockUntilRetired(options.dataDir) : undefined;
     const rows = await importAll({ ...options, holdsLock: options.retire }, report, console);
     if (options.retire) report(await retireDirectory(options.dataDir));
     const files = carriedFiles(options);
@@ -74,8 +73,6 @@ export async function runImport(
     if (options.json) console.out(`${JSON.stringify({ ok: false, code, message })}\n`);
     else report(`${message} (${code})`);
     return importExitCode(error);
-  } finally {
-    lock?.release();
   }
 }
 
@@ -83,7 +80,7 @@ export async function runImport(
  * Locks the data directory. Without the lock, a server could start between the import's commit and
  * the retirement.
  */
-export async function lockUntilRetired(dataDir: string): Promise<DirectoryLock> {
+export async function lockUntilRetired(dataDir: string): Promise<DisposableLock> {
   // Locking would create the directory.
   if (!isPresent(dataDir)) throw unusable(`No server data found in ${dataDir}.`);
   requireWritable(dataDir);

@@ -27,13 +27,9 @@ export async function trimAudit(
   directory: string,
   archiveAfterMs: number,
 ): Promise<number> {
-  const allowExit = keepProcessAlive();
-  try {
-    const { store, close } = await openData(where);
-    return await trim(store, directory, archiveAfterMs).finally(close);
-  } finally {
-    allowExit();
-  }
+  using _alive = keepProcessAlive();
+  const { store, close } = await openData(where);
+  return await trim(store, directory, archiveAfterMs).finally(close);
 }
 
 async function trim(store: Store, directory: string, archiveAfterMs: number): Promise<number> {
