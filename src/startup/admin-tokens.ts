@@ -92,11 +92,10 @@ function isValidName(name: string): boolean {
 function distinct(found: readonly FoundToken[]): AdminToken[] {
   const byDigest = new Map<string, AdminToken>();
   for (const { where, ...token } of found) {
-    const same = byDigest.get(token.digest) ?? token;
+    const same = byDigest.getOrInsert(token.digest, token);
     if (same.name !== token.name || same.role !== token.role) {
       throw invalid(`${where} repeats a token with a different name or role`);
     }
-    byDigest.set(token.digest, token);
   }
   if (byDigest.size === 0) throw invalid('it contains no tokens');
   if (byDigest.size > ADMIN_TOKENS_MAX)

@@ -60,7 +60,7 @@ export class GatewayMetrics {
   /** Adds the series of a new configuration. Existing ones keep counting. */
   declare(models: Iterable<Model>, mcpServers: Iterable<{ readonly name: string }>): void {
     for (const { name } of mcpServers) {
-      if (!this.mcpServers.has(name)) this.mcpServers.set(name, initialOutcomes());
+      this.mcpServers.getOrInsertComputed(name, initialOutcomes);
     }
     for (const { name, provider } of [...models].flatMap((one) => one.candidates ?? one)) {
       this.countsOf(name, provider.name);

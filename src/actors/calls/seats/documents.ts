@@ -156,11 +156,10 @@ class Draft {
 
   read<Value>(key: DocumentKey, absent: Value): Value {
     const name = documentName(key);
-    if (!this.values.has(name)) {
+    return this.values.getOrInsertComputed(name, () => {
       const body = this.locked.documents.get(name)?.body;
-      this.values.set(name, body === undefined ? absent : fromJson(body));
-    }
-    return this.values.get(name) as Value;
+      return body === undefined ? absent : fromJson(body);
+    }) as Value;
   }
 
   put(key: DocumentKey, value: unknown, keptMs: number): void {

@@ -125,7 +125,7 @@ function changeMembers(
   const before = new Map<number, boolean>();
   const set = (person: number, isIn: boolean): void => {
     const was = memberships.has(group.ordinal, person);
-    if (!before.has(person)) before.set(person, was);
+    before.getOrInsert(person, was);
     if (was !== isIn) memberships.set(group.ordinal, person, isIn);
   };
   for (const { op, people } of edits) {

@@ -91,7 +91,7 @@ export function applyGatewaysRecord(state: GatewaysState, stored: StoredRecord):
   const record = decodeRecord(stored.body);
   if (record.type === 'removal') {
     const { removal } = record;
-    if (!state.removals.has(removal.id)) state.removals.set(removal.id, removal);
+    state.removals.getOrInsert(removal.id, removal);
     replace(state, removal.id, undefined);
   } else if (!state.removals.has(record.gateway.id)) {
     replace(state, record.gateway.id, record.gateway);

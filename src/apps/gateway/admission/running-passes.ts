@@ -72,7 +72,6 @@ export class RunningPasses {
 }
 
 function byCredential(passes: Iterable<Pass>): PassGroup[] {
-  const groups = new Map<string, PassGroup>();
-  for (const pass of passes) if (!groups.get(pass.key)?.push(pass)) groups.set(pass.key, [pass]);
-  return [...groups.values()];
+  // A group is never empty.
+  return [...Map.groupBy(passes, ({ key }) => key).values()] as PassGroup[];
 }

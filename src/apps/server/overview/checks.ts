@@ -82,7 +82,7 @@ async function checkReplicas(context: OverviewContext): Promise<Findings> {
   const distinct = new Map<string, Problem>();
   for (const problem of all.flatMap(replicaProblems)) {
     const key = problem.code === 'audit_backlog' ? problem.code : problem.title + problem.detail;
-    if (!distinct.has(key)) distinct.set(key, problem);
+    distinct.getOrInsert(key, problem);
   }
   const ofLog = verificationProblems(all, context.clock.wallMs());
   const lacking = await provisionProblems(all, context);
