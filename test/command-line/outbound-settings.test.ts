@@ -55,7 +55,8 @@ t.test('a private CA adds to the public roots and to NODE_EXTRA_CA_CERTS', async
   const folder = t.testdir({ own: pem, extra: second });
   const { ca } = await settingsOf({ HALO_OUTBOUND_CA_FILE: join(folder, 'own') });
   // Node reads the variable only when it starts.
-  const script = `import { trustedCertificates } from '${import.meta.resolve('#http/outbound/trust.js')}';
+  const module = import.meta.resolve('#http/outbound/trust.js');
+  const script = `import { trustedCertificates } from '${module}';
     console.log(JSON.stringify(trustedCertificates(${JSON.stringify(ca)})));`;
   for (const flags of [[], ['--use-openssl-ca']]) {
     const output = execFileSync(process.execPath, [...flags, '--input-type=module'], {

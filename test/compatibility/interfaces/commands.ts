@@ -5,8 +5,8 @@ import { runInProcess } from '#test/fixtures/programs/run-in-process.js';
 export type Program = Parameters<typeof runInProcess>[0];
 
 /**
- * Starts a program, and takes its declared commands instead of letting it run one. An earlier release
- * has its own copy of the class.
+ * Starts a program, and takes its declared commands instead of letting it run one. An earlier
+ * release has its own copy of the class.
  */
 export async function commandsOf(program: Program, { prototype } = Command): Promise<Command> {
   const { parseAsync } = prototype;

@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs';
 
 /**
- * Node's built-in list lacks the CAs that an administrator has added to these bundles. Its reader of
- * the system's store misses them too in a build with its own OpenSSL, such as conda-forge's.
+ * Node's built-in list lacks the CAs that an administrator has added to these bundles. Its reader
+ * of the system's store misses them too in a build with its own OpenSSL, such as conda-forge's.
  */
 const BUNDLES = [
   // Debian, Ubuntu, Alpine, Arch.
