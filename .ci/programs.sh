@@ -49,6 +49,9 @@ install_system_test_programs() {
     caddy haproxy pgbouncer postgresql-15 prometheus chromium procps
   install_conda conda 'helm traefik postgres docker-compose' \
     kubernetes-helm traefik postgresql=18 docker-compose
+  # Too old for halod, which must find another or block.
+  install_conda node-22 '' nodejs=22
+  export NODE_22_PROGRAM=$tools/node-22/bin/node
 }
 
 # Puts conda-forge's Node on the PATH. It is an earlier release of Node 26, built without `Temporal`.
