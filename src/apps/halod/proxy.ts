@@ -1,6 +1,6 @@
 /**
- * `HTTPS_PROXY` and `NO_PROXY` support. Node 20 has none, and loading `undici` would use most of
- * the daemon's memory target.
+ * `HTTPS_PROXY` and `NO_PROXY` support. Node's own `NO_PROXY` has no networks, and loading `undici`
+ * would use most of the daemon's memory target.
  */
 import { once } from 'node:events';
 import { request as httpRequest, type IncomingMessage } from 'node:http';

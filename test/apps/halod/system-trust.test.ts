@@ -1,5 +1,4 @@
-/** The certificates that `halod` trusts. The tools of macOS and Windows are scripts here. */
-import { X509Certificate } from 'node:crypto';
+/** The certificates that `halod` trusts. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
@@ -18,7 +17,7 @@ function machineWith(t: Test, files: Record<string, string>): string {
   const root = t.testdir();
   for (const [name, text] of Object.entries(files)) {
     mkdirSync(dirname(join(root, name)), { recursive: true });
-    writeFileSync(join(root, name), text, { mode: 0o700 });
+    writeFileSync(join(root, name), text);
   }
   return root;
 }
@@ -55,27 +54,11 @@ t.test('a CA in the system’s store is trusted, unless --ca-file is given', asy
   t.equal(await outcome('debian', { url: await start('another.invalid') }), 'certificate');
 });
 
-const namesIn = (certificates: readonly string[]): string[] =>
-  certificates
-    .map((one) => new X509Certificate(one).subject)
-    .filter((subject) => /^CN=(Company|Other)$/.test(subject));
-
-t.test('of a keychain, only the CAs that macOS verifies are trusted', async (t) => {
-  const signature = company.certificate.split('\n').at(-4);
-  const security = `#!/bin/sh
-[ "$1" = verify-cert ] && exec grep -qF '${signature}' "$3"
-echo '${other.certificate}${company.certificate}'
-`;
-  const systemRoot = machineWith(t, { 'usr/bin/security': security });
-  const environment = { PATH: process.env['PATH'] };
-  const trusted = await systemTrust(environment, { platform: 'darwin', systemRoot });
-  t.strictSame(namesIn(trusted), ['CN=Company']);
-});
-
-t.test('the roots that PowerShell lists are trusted', async (t) => {
-  const line = new X509Certificate(company.certificate).raw.toString('base64');
-  const shell = 'System32/WindowsPowerShell/v1.0/powershell.exe';
-  const SystemRoot = machineWith(t, { [shell]: `#!/bin/sh\nprintf '%s\\r\\n' ${line}\n` });
-  const trusted = await systemTrust({ SystemRoot }, { platform: 'win32', systemRoot: '' });
-  t.strictSame(namesIn(trusted), ['CN=Company']);
+t.test('the stores of macOS and Windows are trusted, as Node reads them', async (t) => {
+  for (const platform of ['darwin', 'win32'] as const) {
+    const trusted = await systemTrust({}, { platform, systemRoot: '' }, () => [
+      company.certificate,
+    ]);
+    t.ok(trusted.includes(company.certificate));
+  }
 });
