@@ -113,15 +113,14 @@ export class ApprovalWait {
     const { clock } = this.host;
     const endMs = clock.monotonicMs() + POLL_MS;
     let timer: { cancel(): void } | undefined;
-    let giveUp = (): void => undefined;
-    return new Promise<boolean>((resolve, reject) => {
-      giveUp = () => resolve(false);
-      stop.addEventListener('abort', giveUp);
-      this.isSettled(ref).then((isSettled) => {
-        if (isSettled || stop.aborted) resolve(isSettled);
-        else timer = clock.schedule(giveUp, Math.max(0, endMs - clock.monotonicMs()));
-      }, reject);
-    }).finally(() => {
+    const { promise, resolve, reject } = Promise.withResolvers<boolean>();
+    const giveUp = (): void => resolve(false);
+    stop.addEventListener('abort', giveUp);
+    this.isSettled(ref).then((isSettled) => {
+      if (isSettled || stop.aborted) resolve(isSettled);
+      else timer = clock.schedule(giveUp, Math.max(0, endMs - clock.monotonicMs()));
+    }, reject);
+    return promise.finally(() => {
       timer?.cancel();
       stop.removeEventListener('abort', giveUp);
     });

@@ -151,8 +151,7 @@ export class EarlierWork {
       if (!stats?.isFile() && !(loss === 'tree' && stats?.isDirectory())) continue;
       const path = realPathOf(one);
       if (!mayMatter(path)) continue;
-      const repository = repositoryOf(path);
-      byRepository.set(repository, [...(byRepository.get(repository) ?? []), path]);
+      byRepository.getOrInsert(repositoryOf(path), []).push(path);
     }
     const unsaved = [...byRepository].map(([repository, repositoryPaths]) => {
       const listed =

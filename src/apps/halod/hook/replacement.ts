@@ -45,7 +45,7 @@ export function hasHappened(replacement: Replacement, path: string, stats: Stats
   if (stats.mtimeMs === mtimeMs) return false;
   // A command that writes similar output on every run must not ask every time.
   if (added === undefined && isRepeated) return true;
-  const lines = new Set([...lineKeysOf(textOf(path, COMPARED_BYTES_MAX))].map(digestOf));
+  const lines = new Set(lineKeysOf(textOf(path, COMPARED_BYTES_MAX)).values().map(digestOf));
   const isPresent = (line: string): boolean => lines.has(line);
   if (added === undefined) return dropped.filter(isPresent).length < KEPT_SHARE * dropped.length;
   return !dropped.some(isPresent) && (added.length === 0 || added.some(isPresent));
