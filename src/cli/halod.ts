@@ -4,37 +4,32 @@
  * `halod hook` before every tool call, and most of that time would be spent compiling. So a hook
  * first offers its call to a resident process, which has the code loaded. Without one, Node's
  * modules load on first use, and the hook keeps its compiled code in the state directory.
+ *
+ * The build compiles this file for Node 12. The bundle is only a string here, which an old Node
+ * never parses.
  */
 import { attempt } from '#apps/halod/attempt.js';
 import { PROGRAM_COPY, PROGRAM_LINK } from '#apps/halod/file-names.js';
-import type { PreparedBlocks } from '#apps/halod/hook/prepared-blocks.js';
 import type * as Main from '#apps/halod/main.js';
+import type { Start } from '#apps/halod/node/finder.js';
+import { RERUN_VARIABLE, runOnOldNode } from '#apps/halod/node/old-node.js';
 import { oldNodeMessage } from '#runtime/node-version.js';
 
 /** Set by the bundler: the source of a function that returns `Main`, and its digest. */
 declare const HALOD_SOURCE: string;
 declare const HALOD_DIGEST: string;
-/** Also set by the bundler. */
-declare const HALOD_BLOCKS: PreparedBlocks;
 
-type Load = <Module>(name: string) => Module;
+/** Avoids `require` and static imports, so that this file is both CommonJS and an ES module. */
+const load = <Module>(name: string): Module => process.getBuiltinModule(name) as Module;
 
-/**
- * Returns a loader for Node's modules. It avoids `require` and static imports, so that this file is
- * valid both as CommonJS and as an ES module. `getBuiltinModule` is missing in Node 22.2.
- */
-async function builtIns(): Promise<Load> {
-  if (typeof process.getBuiltinModule === 'function') return process.getBuiltinModule as Load;
-  return (await import('node:module')).createRequire(process.execPath) as Load;
-}
-
-async function start(load: Load): Promise<void> {
+async function run(start: Start): Promise<void> {
+  delete process.env[RERUN_VARIABLE];
   const args = process.argv.slice(2);
-  const statePath = statePathOf(args);
+  const { statePath, isLaunched } = start;
   const isHook = statePath !== undefined && args[0] === 'hook' && !args.includes('--help');
   // A job's hook neither uses nor starts a resident process, which would outlive the job.
   const handed =
-    isHook && isLaunchedFrom(statePath) && !args.includes('--workload')
+    isHook && isLaunched && !args.includes('--workload')
       ? await (await import('#apps/halod/resident/hand-over.js')).handOver(statePath, HALOD_DIGEST)
       : undefined;
   if (handed !== undefined && 'exitCode' in handed) {
@@ -58,7 +53,7 @@ async function start(load: Load): Promise<void> {
     new Proxy({}, { get: (_, key) => load<Record<PropertyKey, unknown>>(name)[key] });
   const main: typeof Main = script.runInThisContext()(lazily);
   if (args[0] === 'hook-resident' && statePath) return main.runResident(statePath, HALOD_DIGEST);
-  process.exitCode = await main.run(args, handed);
+  process.exitCode = await main.run(args, start, handed);
   if (cacheFile === undefined || process.exitCode !== 0) return;
   if (cachedData !== undefined && !script.cachedDataRejected) {
     main.exitIfSilent();
@@ -94,23 +89,13 @@ function statePathOf(args: readonly string[]): string | undefined {
   return directory || undefined;
 }
 
-/** Reports an old Node. A hook must block its call, since a client runs one whose hook crashed. */
-function rejectOldNode(message: string): void {
-  const [command, ...words] = process.argv.slice(2);
-  const { placeholder, onWindows, elsewhere } = HALOD_BLOCKS;
-  const blocks = Object.entries(process.platform === 'win32' ? onWindows : elsewhere);
-  const isHook = command === 'hook';
-  const blocked = blocks.find(([client]) => isHook && words.includes(client))?.[1];
-  // Exit code 2 also blocks the call of a client whose name is misspelled.
-  const failed = { stdout: '', stderr: `${placeholder}\n`, exitCode: isHook ? 2 : 1 };
-  const { stdout, stderr, exitCode } = blocked ?? failed;
-  // Node 12 has no `replaceAll`.
-  const filled = (text: string): string => text.split(placeholder).join(`halod: ${message}`);
-  process.stdout.write(filled(stdout));
-  process.stderr.write(filled(stderr));
-  process.exitCode = exitCode;
+function startOf(statePath: string | undefined): Start {
+  const { execPath: node, argv, platform, env: environment } = process;
+  const isLaunched = statePath !== undefined && isLaunchedFrom(statePath);
+  return { node, program: argv[1] ?? '', statePath, isLaunched, platform, environment };
 }
 
+const started = startOf(statePathOf(process.argv.slice(2)));
 const oldNode = oldNodeMessage(process.versions.node);
-if (oldNode === undefined) void builtIns().then(start);
-else rejectOldNode(oldNode);
+if (oldNode === undefined) void run(started);
+else void runOnOldNode(started, oldNode);

@@ -8,32 +8,18 @@ import { containing, matches } from '../fixtures/match.js';
 
 const { engines } = JSON.parse(readFileSync('package.json', 'utf8'));
 
-t.test('the supported versions are those that have what Halos needs', async (t) => {
-  const oldest = `${engines.node.replace('>=', '')}.0`;
-  for (const version of [oldest, '20.20.2', '22.2.0', '23.0.0', '26.0.0-nightly']) {
+t.test('programs and launchers accept the versions of the package’s engines', async (t) => {
+  const oldest = Number.parseInt(engines.node.replace('>=', ''), 10);
+  const isLaunched = (node: string) =>
+    runInNewContext(IS_SUPPORTED_NODE, { process: { versions: { node } } });
+  for (const version of [`${oldest}.0.0`, `${oldest + 1}.0.0-nightly`, '100.0.0']) {
     t.equal(oldNodeMessage(version), undefined, version);
+    t.equal(isLaunched(version), true, version);
   }
-  for (const version of ['12.22.9', '18.19.1', '20.18.3']) {
-    t.match(oldNodeMessage(version), /^Halos needs Node\.js 20\.19 or newer, but this is/, version);
-  }
-  for (const version of ['21.7.3', '22.1.0']) {
-    t.match(oldNodeMessage(version), /^Halos needs Node\.js 22\.2 or newer/, version);
-  }
-});
-
-t.test('launchers accept the same versions as the programs', async (t) => {
-  const hasCrc32 = {
-    '18.19.1': false,
-    '20.9.0': false,
-    '20.18.3': true,
-    '20.19.0': true,
-    '21.7.3': false,
-    '22.2.0': true,
-  };
-  for (const [version, crc32] of Object.entries(hasCrc32)) {
-    const node = { require: () => ({ crc32 }), process: { version: `v${version}` } };
-    const isSupported = oldNodeMessage(version) === undefined;
-    t.equal(runInNewContext(IS_SUPPORTED_NODE, node), isSupported, version);
+  for (const version of ['8.17.0', '12.22.9', '20.19.0', `${oldest - 1}.99.0`]) {
+    const message = `Halos needs Node.js ${oldest} or newer, but this is Node.js ${version}.`;
+    matches(t, oldNodeMessage(version), containing(message));
+    t.equal(isLaunched(version), false, version);
   }
 });
 

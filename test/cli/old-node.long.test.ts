@@ -1,11 +1,17 @@
 /** On a real old Node, each program names the version that it needs, and a hook blocks. */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { copyFileSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import t from 'tap';
 import { block } from '#apps/halod/hook/block.js';
 import { CODING_AGENTS, type CodingAgent } from '#coding-agents/names.js';
 import { oldNodeMessage } from '#runtime/node-version.js';
+import {
+  CURRENT,
+  confinedHalod,
+  otherNode,
+  scratchRoot,
+} from '../apps/halod/fixtures/other-node.js';
 import { requireInstalled } from '../fixtures/installed.js';
 import { programPath } from '../fixtures/programs/new-setup.js';
 
@@ -28,26 +34,37 @@ for (const node of NODES) {
   const version = execFileSync(node, ['-p', 'process.versions.node'], { encoding: 'utf8' }).trim();
   const message = oldNodeMessage(version);
   const run = (...args: string[]) => {
-    const options = { env: { NODE_NO_WARNINGS: '1' }, encoding: 'utf8' } as const;
+    const options = { env: { NODE_NO_WARNINGS: '1', PATH: '/nowhere' }, encoding: 'utf8' } as const;
     const { status, stdout, stderr } = spawnSync(node, args, options);
     return { status, stdout, stderr };
   };
 
   t.test(`on Node ${version}, each program fails with the version that it needs`, async (t) => {
-    for (const name of Object.keys(bin)) {
+    for (const name of Object.keys(bin).filter((one) => one !== 'halod')) {
       const expected = { status: 1, stdout: '', stderr: `${name}: ${message}\n` };
       t.strictSame(run(programPath(name), '--help'), expected, name);
     }
   });
 
   t.test(`on Node ${version}, a downloaded hook blocks its call`, async (t) => {
-    const downloaded = join(t.testdir(), 'halod.cjs');
-    copyFileSync(programPath('halod'), downloaded);
+    const root = scratchRoot(t);
+    const downloaded = confinedHalod(join(root, 'halod.cjs'), root);
     for (const agent of CODING_AGENTS) {
       t.strictSame(run(downloaded, 'hook', agent), blocked(agent, `halod: ${message}`), agent);
     }
     const reordered = run(downloaded, 'hook', '--wait', '1s', 'copilot');
     t.strictSame(reordered, blocked('copilot', `halod: ${message}`), 'with options first');
     t.equal(run(downloaded, 'hook', 'misspelled').status, 2);
+  });
+
+  t.test(`on Node ${version}, halod runs again on a supported Node`, async (t) => {
+    const root = scratchRoot(t);
+    // In the package, the program is an ES module.
+    const programs = ['halod.cjs', 'halod.mjs'].map((one) => confinedHalod(join(root, one), root));
+    const failed = { status: 1, stdout: '', stderr: `halod: ${message}\n` };
+    for (const program of programs) t.strictSame(run(program, '--help'), failed, program);
+    otherNode(join(root, 'usr/local/lib/halod/node'), CURRENT);
+    for (const program of programs)
+      t.match(run(program, '--help').stdout, /^Usage: halod/, program);
   });
 }

@@ -4,7 +4,6 @@
  */
 import { writeSync } from 'node:fs';
 
-export const STOP_SIGNALS = ['SIGTERM', 'SIGINT'] as const;
 const PARENT = process.ppid;
 
 export function isAlive(pid: number): boolean {

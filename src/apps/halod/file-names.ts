@@ -2,6 +2,8 @@
 
 /** The link to the installed `halod`. It is in `bin`, next to the launcher. */
 export const PROGRAM_LINK = 'halod-program';
+/** The link to the Node with which the launcher runs `halod`. */
+export const NODE_LINK = 'halod-node';
 /**
  * The launcher's fallback copy, because a global npm package disappears with its version of Node.
  */

@@ -7,8 +7,9 @@ import { realpathSync } from 'node:fs';
 import { type FileSystem, systemFileSystem } from '#runtime/files/file-system.js';
 import { type Random, systemRandom } from '#runtime/random.js';
 import { type Clock, systemClock } from '#runtime/time/clock.js';
-import { isCallerGone, STOP_SIGNALS } from './caller.js';
+import { isCallerGone } from './caller.js';
 import { callerWords } from './coverage/command-line.js';
+import { STOP_SIGNALS } from './stop-signals.js';
 
 export interface Host {
   readonly version: string;

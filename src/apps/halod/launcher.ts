@@ -4,46 +4,41 @@
  * two links next to it, to Node and to `halod`, and recovers if either target is gone.
  */
 
+import { spawnSync } from 'node:child_process';
 import {
   chmodSync,
   existsSync,
+  readdirSync,
+  readFileSync,
   readlinkSync,
   realpathSync,
+  statSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
 import { mkdir, readFile } from 'node:fs/promises';
-import { delimiter, isAbsolute, join } from 'node:path';
+import { delimiter, isAbsolute, join, resolve } from 'node:path';
 import type { Console } from '#command-line/program/console.js';
 import { shellWord } from '#command-line/program/shell-word.js';
 import { replaceByDraft } from '#runtime/files/draft.js';
 import { systemFileSystem } from '#runtime/files/file-system.js';
-import { IS_SUPPORTED_NODE } from '#runtime/node-version.js';
+import { SUPPORTED_NODE } from '#runtime/node-version.js';
 import { uuidV7 } from '#runtime/random.js';
-import { PROGRAM_COPY, PROGRAM_LINK } from './file-names.js';
+import { attempt } from './attempt.js';
+import { NODE_LINK, PROGRAM_COPY, PROGRAM_LINK } from './file-names.js';
 import type { Host } from './host.js';
+import { findNode, isManaged, type Start } from './node/finder.js';
+import { nodeSearch, SYSTEM_NODES } from './node/search.js';
 import type { StateDirectory } from './state.js';
 
-const NODE_LINK = 'halod-node';
-const SYSTEM_NODES = ['/opt/homebrew/bin/node', '/usr/local/bin/node', '/usr/bin/node'];
-/**
- * Where version managers put Node, below the home directory. An editor's `PATH` often lacks them.
- */
-const MANAGED_NODES = [
-  '.nvm/versions/node/*/bin/node',
-  '.volta/bin/node',
-  '.local/share/fnm/aliases/default/bin/node',
-  '.local/share/mise/installs/node/*/bin/node',
-  '.asdf/installs/nodejs/*/bin/node',
-];
 /**
  * Makes Node load the program as CommonJS. By its real path in the package, it would be an ES
  * module, which starts more slowly.
  */
 const AS_COMMONJS = '--preserve-symlinks-main';
 const PACKAGE = '{ "type": "commonjs" }\n';
-/** Prints the real path, also behind a shim, unless this Node is too old. */
-const PROBE = `${IS_SUPPORTED_NODE} ? process.execPath : ""`;
+/** The launcher's line that names a package manager's link to its Node. */
+const LINK_LINE = /^link=(.*)$/m;
 
 export function launcherPath(state: StateDirectory): string {
   return join(state.path, 'bin', 'halod');
@@ -64,23 +59,64 @@ export async function installLauncher(
   const [node = '', program = ''] = host.program();
   const bin = join(state.path, 'bin');
   await mkdir(bin, { recursive: true, mode: 0o700 });
-  // Replaced atomically, because hooks and other setups may be running.
-  const replace = (name: string, create: (path: string) => void): void => {
-    const path = join(bin, name);
-    const draftPath = `${path}.${uuidV7(host.random, host.clock.wallMs())}.tmp`;
-    replaceByDraft({ fileSystem: systemFileSystem, path, draftPath }, () => create(draftPath));
-  };
+  const replace = replacerIn(bin, host);
   const bundle = await readFile(program);
   replace(PROGRAM_COPY, (path) => writeFileSync(path, bundle, { mode: 0o600, flush: true }));
   // Otherwise Node would consult a `package.json` in the home directory, and fail if it is invalid.
   replace('package.json', (path) => writeFileSync(path, PACKAGE, { mode: 0o600, flush: true }));
   replace(PROGRAM_LINK, (path) => symlinkSync(program, path));
+  const onPath = (environment['PATH'] ?? '').split(delimiter).map((one) => join(one, 'node'));
+  writeLauncher(bin, node, script(bin, node, onPath, host), host);
+  return [launcherPath(state)];
+}
+
+/**
+ * Rewrites the launcher of this program if another version wrote it, or if its Node is too old. An
+ * update leaves it in that state, because the previous program performs the update. Never throws:
+ * the launcher still works, and the next run tries again.
+ */
+export function renewLauncher(start: Start, host: Host): void {
+  const { statePath, isLaunched } = start;
+  if (statePath === undefined || start.platform === 'win32') return;
+  attempt(() => {
+    const bin = resolve(statePath, 'bin');
+    const text = readFileSync(join(bin, 'halod'), 'utf8');
+    const modules = { fs: { readdirSync, realpathSync, statSync }, spawnSync };
+    const linked = readlinkSync(join(bin, NODE_LINK));
+    if (!isLaunched) {
+      const isOwn = realpathSync(join(bin, PROGRAM_LINK)) === realpathSync(start.program);
+      if (!isOwn || isManaged(start, modules)) return;
+    }
+    // A project can choose the Node of a command that is typed, so only the search can adopt it.
+    const node =
+      isLaunched || linked === start.node
+        ? start.node
+        : findNode({ ...start, node: linked }, modules);
+    if (node === undefined) return;
+    // The `PATH` is left out for the same reason.
+    const earlierLink = LINK_LINE.exec(text)?.[1]?.replace(/'([^']*)'|\\(')/g, '$1$2') ?? '';
+    const links = [earlierLink, ...SYSTEM_NODES.map((path) => host.systemRoot + path)];
+    const renewed = script(bin, node, links, host);
+    if (renewed !== text || node !== linked) writeLauncher(bin, node, renewed, host);
+  });
+}
+
+function writeLauncher(bin: string, node: string, text: string, host: Host): void {
+  const replace = replacerIn(bin, host);
   replace(NODE_LINK, (path) => symlinkSync(node, path));
   replace('halod', (path) => {
-    writeFileSync(path, script(bin, node, environment, host), { flush: true });
+    writeFileSync(path, text, { flush: true });
     chmodSync(path, 0o700);
   });
-  return [launcherPath(state)];
+}
+
+/** Returns a function that replaces a file atomically, because hooks and setups may be running. */
+function replacerIn(bin: string, host: Host) {
+  return (name: string, create: (path: string) => void): void => {
+    const path = join(bin, name);
+    const draftPath = `${path}.${uuidV7(host.random, host.clock.wallMs())}.tmp`;
+    replaceByDraft({ fileSystem: systemFileSystem, path, draftPath }, () => create(draftPath));
+  };
 }
 
 /** The path from which `halod` has disappeared, if the launcher runs its copy instead. */
@@ -93,27 +129,18 @@ export function missingProgram(state: StateDirectory): string | undefined {
   }
 }
 
-/** Returns the launcher's text. `otherVersions` is Node's path with `*` for each version number. */
-function script(
-  bin: string,
-  node: string,
-  environment: Console['environment'],
-  { systemRoot }: Host,
-): string {
-  const otherVersions = node
-    .split('/')
-    .map((part) => (/^v?\d+(\.\d+)*(_\d+)?$/.test(part) ? '*' : part && shellWord(part)))
-    .join('/');
-  const candidates = [
-    '"$link" "$node" "$(command -v node)"',
-    otherVersions,
-    ...SYSTEM_NODES.map((path) => shellWord(systemRoot + path)),
-    ...MANAGED_NODES.map((path) => `"$HOME"/${path}`),
-  ];
+/**
+ * Returns the launcher's text. The launcher follows the first of `links` that leads to this Node,
+ * such as a package manager's link.
+ */
+function script(bin: string, node: string, links: readonly string[], host: Host): string {
+  const link = links.find(
+    (path) => isAbsolute(path) && existsSync(path) && realpathSync(path) === node,
+  );
   return `#!/bin/sh
 # Written by halod. Runs it, even after Node or halod itself was upgraded or moved.
 bin=${shellWord(bin)}
-link=${shellWord(linkTo(node, environment) ?? node)}
+link=${shellWord(link ?? node)}
 node=$bin/${NODE_LINK}
 program=$bin/${PROGRAM_LINK}
 [ -f "$program" ] || program=$bin/${PROGRAM_COPY}
@@ -132,24 +159,13 @@ if [ -x "$node" ] && { [ "$link" -ef "$node" ] || [ ! -e "$link" ]; }; then
   exec "$node" ${AS_COMMONJS} "$program" "$@"
 fi
 
-for candidate in ${candidates.join(' \\\n  ')}
-do
-  case $candidate in /*) ;; *) continue ;; esac
-  found=$("$candidate" -p '${PROBE}' 2>/dev/null </dev/null)
-  [ -x "$found" ] || continue
+${nodeSearch(node, host.systemRoot)}
+if found=$(find_node "$link" "$node"); then
   { ln -s "$found" "$node.$$" && mv -f "$node.$$" "$node"; } 2>/dev/null
   exec "$found" ${AS_COMMONJS} "$program" "$@"
-done
+fi
 
-echo 'Halos cannot find Node.js 20.19 or newer. Install it, then run: halod status' >&2
+echo 'Halos cannot find ${SUPPORTED_NODE}. Install it, then run: halod status' >&2
 exit 2
 `;
-}
-
-/** The entry on the `PATH` that leads to this Node, such as a package manager's link. */
-function linkTo(node: string, environment: Console['environment']): string | undefined {
-  return (environment['PATH'] ?? '')
-    .split(delimiter)
-    .map((directory) => join(directory, 'node'))
-    .find((path) => isAbsolute(path) && existsSync(path) && realpathSync(path) === node);
 }

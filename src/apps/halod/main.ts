@@ -18,6 +18,8 @@ import { stateOf } from './device-options.js';
 import { block } from './hook/block.js';
 import { hookCommand, plainHookOptions } from './hook/command.js';
 import { type Host, systemHost } from './host.js';
+import { renewLauncher } from './launcher.js';
+import type { Start } from './node/finder.js';
 import type { Unfinished } from './resident/hand-over.js';
 import { TRIAL_OPTIONS, trialOutput } from './setup/trial-output.js';
 
@@ -34,7 +36,11 @@ let isSilent = false;
  * Runs a command, and returns its exit code. `unfinished` is set if the call was first offered to a
  * resident process.
  */
-export async function run(args: readonly string[], unfinished?: Unfinished): Promise<number> {
+export async function run(
+  args: readonly string[],
+  start: Start,
+  unfinished?: Unfinished,
+): Promise<number> {
   const version = HALOD_VERSION;
   if (args.join(' ') === 'policy-helper')
     return runManagedOutput({ ...systemHost, version, startDetached });
@@ -42,6 +48,7 @@ export async function run(args: readonly string[], unfinished?: Unfinished): Pro
     process.stdout.write(`${trialOutput(resolve(args[args.indexOf('--state-dir') + 1] ?? ''))}\n`);
     return EXIT_DONE;
   }
+  renewLauncher(start, systemHost);
   const given = plainHookOptions(args, process.env);
   if (given === undefined) {
     const { runHalod } = await import('./program.js');

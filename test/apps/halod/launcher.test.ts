@@ -21,7 +21,7 @@ import { StateDirectory } from '#apps/halod/state.js';
 import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
 import { containing, matches, rejectsWith } from '../../fixtures/match.js';
 
-const NVM = '.nvm/versions/node/v20.20.0';
+const NVM = '.nvm/versions/node/v26.0.0';
 
 /** Its Node is a script that prints its own path, and then the program and the arguments. */
 function machine(t: Test, installation: string, platform: NodeJS.Platform = 'linux') {
@@ -52,10 +52,10 @@ t.test('the launcher survives the removal of a version with its global packages'
   rmSync(join(home, NVM), { recursive: true });
   // Too old for halod.
   write('bin/node', 'echo');
-  matches(t, run(), { status: 2, stdout: '', stderr: /cannot find Node.js 20.19/ });
-  node('.nvm/versions/node/v22.1.0/bin/node');
+  matches(t, run(), { status: 2, stdout: '', stderr: /cannot find Node.js 26/ });
+  node('.nvm/versions/node/v26.1.0/bin/node');
   matches(t, run(), { status: 0, stdout: /^ran .*halod.cjs a b\n$/ });
-  t.equal(usedNode(), '.nvm/versions/node/v22.1.0/bin/node');
+  t.equal(usedNode(), '.nvm/versions/node/v26.1.0/bin/node');
   t.equal(missingProgram(state), join(home, NVM, 'lib/halod.js'));
 });
 

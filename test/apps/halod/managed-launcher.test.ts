@@ -15,24 +15,24 @@ t.test('it finds the next version of Node, but none that a user can change', asy
   };
   const node = (version: string) =>
     write(`node-v${version}/bin/node`, '#!/bin/sh\n[ "$1" = -e ] || echo "$0" "$@"\n');
-  // Only root can change any path, except those of version 21.
-  write('tools/find', '#!/bin/sh\ncase $1 in */node-v21*) ;; *) echo "$1" ;; esac\n');
+  // Only root can change any path, except those of version 26.2.
+  write('tools/find', '#!/bin/sh\ncase $1 in */node-v26.2*) ;; *) echo "$1" ;; esac\n');
   const moved = (script: string): string =>
     script
       .replaceAll('/opt/halod', '"$ROOT"/halod')
       .replace('PATH=/usr/bin', 'PATH="$ROOT"/tools:/usr/bin')
       .replace('/usr/bin/node /usr/local/bin/node', '');
   const launcher = write('halod/halod', moved(MANAGED_LAUNCHER));
-  const first = node('20.15.1');
+  const first = node('26.1.0');
   symlinkSync(first, join(root, 'halod/node'));
   const env = { ROOT: root, PATH: '/usr/bin:/bin', node: first, candidate: first };
   spawnSync('sh', ['-c', `put() { cat >"$2"; }\n${moved(RECORD_NODES)}`], { env });
   const run = () => spawnSync(launcher, ['hook'], { env: { ROOT: root }, encoding: 'utf8' });
   matches(t, run(), { status: 0, stdout: containing('halod/halod.cjs hook') });
 
-  rmSync(join(root, 'node-v20.15.1'), { recursive: true });
-  node('21.0.0');
+  rmSync(join(root, 'node-v26.1.0'), { recursive: true });
+  node('26.2.0');
   matches(t, run(), { status: 2, stdout: '', stderr: /Ask your administrator/ });
-  const next = node('22.3.0');
+  const next = node('26.3.0');
   matches(t, run(), { status: 0, stdout: `${next} ${root}/halod/halod.cjs hook\n` });
 });

@@ -15,7 +15,8 @@ import { connect, type Socket } from 'node:net';
 import { PassThrough, type Readable } from 'node:stream';
 import { withSocketPath } from '#runtime/files/socket-path.js';
 import { attempt } from '../attempt.js';
-import { isCallerGone, STOP_SIGNALS } from '../caller.js';
+import { isCallerGone } from '../caller.js';
+import { STOP_SIGNALS } from '../stop-signals.js';
 import {
   type Call,
   exchangeLines,
@@ -79,8 +80,8 @@ type Outcome = Finished | Unfinished | 'taken' | 'dead';
  * moves on to the next socket. After that, a failure returns the call to the hook (`takeBack`).
  */
 class Handover {
-  readonly outcome: Promise<Outcome>;
-  private settle: (outcome: Outcome) => void = () => undefined;
+  private readonly ending = Promise.withResolvers<Outcome>();
+  readonly outcome = this.ending.promise;
   private readonly send: (message: FromHook) => void;
   /** The resident process's ID, once it has the call. */
   private pid: number | undefined;
@@ -94,9 +95,6 @@ class Handover {
     private readonly surroundings: string,
     private readonly call: Call,
   ) {
-    this.outcome = new Promise((resolve) => {
-      this.settle = resolve;
-    });
     this.send = exchangeLines(socket, (message: FromResident) => this.receive(message));
     socket.setTimeout(GREETING_MS_MAX).on('timeout', () => this.onSilence());
     socket.on('close', () => {
@@ -175,6 +173,6 @@ class Handover {
 
   private end(outcome: Outcome): void {
     this.socket.removeAllListeners('close').destroy();
-    this.settle(outcome);
+    this.ending.resolve(outcome);
   }
 }

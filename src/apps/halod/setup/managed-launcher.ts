@@ -1,11 +1,12 @@
 /**
  * Shell code for managed machines, which `managed-script.ts` installs: the launcher that runs
  * `halod`, and the checks that it shares with the installation script. If an upgrade has removed
- * its Node, the launcher finds another, but only one that users cannot change.
+ * its Node, the launcher finds another, but only one that users cannot change. `halod` runs the
+ * same search if its Node is too old, so this file must run on Node 12.
  */
 
 import { MANAGED_HOME as HOME } from '#coding-agents/parts/setup.js';
-import { IS_SUPPORTED_NODE } from '#runtime/node-version.js';
+import { IS_SUPPORTED_NODE, SUPPORTED_NODE } from '#runtime/node-version.js';
 
 /** Patterns for the paths of Node, one per line. */
 const NODES = `${HOME}/node-paths`;
@@ -28,24 +29,31 @@ usable_node() {
 
 /** A step of the installation script, after it has found `$node` at `$candidate`. */
 export const RECORD_NODES = `# Where to look once this Node is gone. A * stands for any version.
-printf '%s\\n' "$candidate" "$(printf '%s\\n' "$node" | sed -E 's/[0-9]+([._][0-9]+)*/*/g')" \\
-  /usr/bin/node /usr/local/bin/node | put 644 ${NODES}
+printf '%s\\n' "$candidate" "$(printf '%s\\n' "$node" | sed -E 's/[0-9]+([._][0-9]+)*/*/g')" |
+  put 644 ${NODES}
+`;
+
+/** Defines the shell function `find_node`, which prints the path of a protected Node, if any. */
+export const MANAGED_SEARCH = `${NODE_CHECKS}
+find_node() (
+  PATH=/usr/bin:/bin
+  IFS='
+'
+  for candidate in ${HOME}/node $(cat ${NODES}) /usr/bin/node /usr/local/bin/node; do
+    usable_node "$candidate" && break
+  done
+) 2>/dev/null
 `;
 
 export const MANAGED_LAUNCHER = `#!/bin/sh
 unset NODE_OPTIONS
 [ ! -x ${HOME}/node ] || exec ${HOME}/node ${HOME}/halod.cjs "$@"
 
-${NODE_CHECKS}
-node=$(
-  PATH=/usr/bin:/bin
-  IFS='
-'
-  for candidate in $(cat ${NODES}); do usable_node "$candidate" && break; done 2>/dev/null
-)
+${MANAGED_SEARCH}
+node=$(find_node)
 [ -z "$node" ] || exec "$node" ${HOME}/halod.cjs "$@"
 
 # With any other exit code, the clients would run the tool unchecked.
-echo 'Halos cannot find Node.js. Ask your administrator to install it again.' >&2
+echo 'Halos cannot find ${SUPPORTED_NODE}. Ask your administrator to install it.' >&2
 exit 2
 `;

@@ -11,6 +11,7 @@ import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
 import type { Setting } from '#coding-agents/settings/table.js';
 import { shellWord } from '#command-line/program/shell-word.js';
+import { SUPPORTED_NODE } from '#runtime/node-version.js';
 import type { Device } from '../device.js';
 import { MANAGED_LAUNCHER, NODE_CHECKS, RECORD_NODES } from './managed-launcher.js';
 import { offerOf } from './offer.js';
@@ -35,7 +36,7 @@ for candidate in \${HALOD_NODE:-/usr/bin/node /usr/local/bin/node}; do
   node=$(usable_node "$candidate") && break
 done
 [ -n "$node" ] ||
-  fail 'install Node.js 20.19 or newer so that only root can change it, or set HALOD_NODE'
+  fail 'install ${SUPPORTED_NODE} so that only root can change it, or set HALOD_NODE'
 
 mkdir -p ${HOME}
 is_protected "$(readlink -f ${HOME})" || fail 'users can change ${HOME} or a directory above it'

@@ -96,9 +96,9 @@ function Instructions({
         text={command(issued.token, values, clients)}
       />
       <p>
-        The command downloads <code>halod</code>, which needs Node.js 20.19 or newer, and enrolls
-        the device{clients.length > 0 && ', then connects its coding agents to Halos'}. The token
-        works once and expires <Time at={issued.expiresAt} />.
+        The command downloads <code>halod</code>, which needs Node.js 26 or newer, and enrolls the
+        device{clients.length > 0 && ', then connects its coding agents to Halos'}. The token works
+        once and expires <Time at={issued.expiresAt} />.
       </p>
       <details>
         <summary>Show only the token</summary>
