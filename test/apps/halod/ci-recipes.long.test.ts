@@ -11,17 +11,18 @@ import { WITHIN_MS } from '../../fixtures/gateway/site.js';
 import { matches } from '../../fixtures/match.js';
 import { eventually } from '../../fixtures/programs/halo-server.js';
 import { isIsolated, runIsolated } from '../gateway/fixtures/workstation.js';
-import { CiRunner, HIDDEN, PRINT_SECRET, type Run, recipeWith } from './fixtures/ci-runner.js';
+import {
+  CiRunner,
+  HIDDEN,
+  NOT_ON_GITHUB,
+  PRINT_SECRET,
+  type Run,
+  recipeWith,
+} from './fixtures/ci-runner.js';
 
 const FORCE_PUSH = 'git commit -q --amend -m Rewritten && git push --force origin main';
 const PASSED = { code: 0, out: /Cost: \$.*\nHalos did not stop this job\.\n$/ };
 const BLOCKED = { code: 1, out: /confirm-force-push[\s\S]*Failed: 1 tool call was blocked\.\n$/ };
-const NOT_ON_GITHUB = {
-  RUNNER_TEMP: undefined,
-  GITHUB_ENV: undefined,
-  ACTIONS_ID_TOKEN_REQUEST_URL: undefined,
-  ACTIONS_ID_TOKEN_REQUEST_TOKEN: undefined,
-};
 
 async function resultOf(t: Test, run: Run) {
   const { code, out, err } = await run.ended;
@@ -127,7 +128,7 @@ async function testPod(t: Test, runner: CiRunner): Promise<void> {
     'kubernetes.io': { namespace: 'ci', pod: { name: 'agent' } },
   };
   writeFileSync(variables.ID_TOKEN_FILE, await runner.issuer.idToken('halos', '', claims));
-  const crashing = script.replace(/^node .* finish$/m, 'exit 137');
+  const crashing = script.replace(/^halod finish$/m, 'exit 137');
   for (const [at, attempt] of [crashing, script, script].entries()) {
     const HOME = join(pod.folder, `container-${at}`);
     mkdirSync(HOME);
