@@ -1,6 +1,8 @@
-import { chownSync, mkdirSync } from 'node:fs';
+import { chmodSync, chownSync, mkdirSync } from 'node:fs';
+import { join } from 'node:path';
 import t from 'tap';
 import { matches } from '../../fixtures/match.js';
+import { scratchRoot, writeScript } from '../halod/fixtures/other-node.js';
 import { LAST_RELEASE, testWithRelease } from '../server/fixtures/released-build.js';
 import { DOMAIN, Setup } from './fixtures/checked-setup.js';
 import { checkUpdate, releasedSetup } from './fixtures/released-setup.js';
@@ -39,4 +41,15 @@ t.test('services and data that differ from the setup’s owner are reported', { 
     /^User=nobody$/m,
   );
   matches(t, (await setup.run('--check', '--print', 'compose.yaml')).out, /user: "65534:/);
+});
+
+t.test('root runs a unit’s Node as the account that can change the unit', { skip }, async (t) => {
+  const setup = await new Setup(t).init(...DOMAIN);
+  // That account may be unable to enter the test's own directory.
+  const folder = scratchRoot(t);
+  chmodSync(folder, 0o755);
+  const node = writeScript(join(folder, 'node'), 'echo "v22.0.$(/usr/bin/id -u)"');
+  setup.replace('systemd/halos.service', /^ExecStart=\S+/m, `ExecStart=${node}`);
+  chownSync(setup.path('systemd/halos.service'), 65_534, 65_534);
+  matches(t, (await setup.run('--check')).out, /It runs Node\.js 22\.0\.65534,/);
 });

@@ -3,6 +3,7 @@
 import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import t from 'tap';
 import { containing, matches } from '../../fixtures/match.js';
+import { writeScript } from '../halod/fixtures/other-node.js';
 import { DOMAIN, Setup } from './fixtures/checked-setup.js';
 
 const CLOUD = ['--provider', 'bedrock', '--aws-region', 'eu-central-1'];
@@ -11,8 +12,11 @@ t.test('a new setup needs no step, however its files are saved', async (t) => {
   const setup = await new Setup(t).init(...CLOUD, ...DOMAIN);
   matches(t, await setup.run('--check'), {
     exitCode: 0,
-    out: /^The devices’ versions were not checked.*\nThe setup needs no upgrade step.\n$/,
+    out: /\nThe devices’ versions were not checked.*\nThe setup needs no upgrade step.\n$/,
   });
+  const { out } = await setup.run('--check');
+  t.match(out, /^This release’s halod needs Node\.js 26.*\n.*Laptops .* before `halod update`/);
+  t.match(out, /dev containers.*Before you upgrade it,\n +change their recipes/);
   for (const name of setup.files().keys()) {
     setup.edit(name, (text) => Buffer.from(`\ufeff${text.replaceAll('\n', '\r\n')}`, 'utf16le'));
   }
@@ -38,6 +42,22 @@ t.test('what the files that run Halos lack is named with its reason', async (t) 
     out: containing('--print FILE\n3 steps.'),
   });
   t.strictSame(setup.files(), before, 'nothing was written');
+});
+
+t.test('a unit whose Node is too old is a step', async (t) => {
+  const setup = await new Setup(t).init(...DOMAIN);
+  const node = setup.path('100% old/node');
+  const word = JSON.stringify(node.replace('%', '%%'));
+  setup.replace('systemd/halos.service', /^ExecStart=\S+/m, `ExecStart=${word}`);
+  writeScript(node, 'echo v22.23.2');
+  t.strictSame(await setup.steps(), ['systemd/halos.service: outdated Node.js in ExecStart']);
+  matches(
+    t,
+    (await setup.run('--check')).out,
+    /It runs Node\.js 22\.23\.2, and this release needs/,
+  );
+  writeScript(node, `echo ${process.version}`);
+  t.strictSame(await setup.steps(), []);
 });
 
 t.test('the user’s own choices are no step', async (t) => {

@@ -1,6 +1,7 @@
 /**
  * `halo init --check`: lists the upgrade steps that apply to a setup, and changes nothing. It reads
- * only the setup's files and the server's public API, so it can run before the upgrade.
+ * only the setup's files, the version of their Node and the server's public API, so it can run
+ * before the upgrade.
  */
 
 import { dirname } from 'node:path';
@@ -10,6 +11,7 @@ import { parsePath } from '#command-line/options/option-values.js';
 import { type Console, printable } from '#command-line/program/console.js';
 import { EXIT_DONE, EXIT_FAILED, UsageError } from '#command-line/program/exit-codes.js';
 import { shellWord } from '#command-line/program/shell-word.js';
+import { SUPPORTED_NODE } from '#runtime/node-version.js';
 import { systemRandom } from '#runtime/random.js';
 import { counted } from '#runtime/text/plural.js';
 import { checkPolicy } from '../policy-check.js';
@@ -28,6 +30,13 @@ import { planUpdate, type UpdatePlan } from './update/plan.js';
 
 /** The files that must match the release that runs. The others hold the user's choices. */
 const RUNS_HALOS = /^(\.gitignore|Caddyfile|compose\.yaml|systemd\/.*)$/;
+/** A note and not a step, because neither the files nor the server know those machines' Node. */
+const NODE_NOTE = [
+  `This release’s halod needs ${SUPPORTED_NODE}, which this check cannot verify:`,
+  '  Laptops need that Node.js before `halod update`. Until then, they keep their halod.',
+  '  CI jobs, pods and dev containers download halod from the server. Before you upgrade it,',
+  '  change their recipes to provide that Node.js: see docs/operations/devices.md.',
+];
 
 /** Prints the steps, and returns the exit code: 1 if there are any. */
 export async function checkSetup(
@@ -53,7 +62,7 @@ export async function checkSetup(
     ...missingFrom(setup, files, wantedDomain !== undefined),
     ...serviceFaults(setup, names, installation),
   ];
-  const notes = shortCertificateWarning(setup);
+  const notes = [...NODE_NOTE, ...shortCertificateWarning(setup)];
   const steps = [
     ...(await oldDevices(setup, console).catch(({ message }: Error) => {
       notes.push(`The devices’ versions were not checked: ${message}.`);

@@ -3,7 +3,11 @@
  * to fail, and folders that belong to another account.
  */
 
+import { spawnSync } from 'node:child_process';
+import { existsSync, statSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { shellWord } from '#command-line/program/shell-word.js';
+import { oldNodeMessage, SUPPORTED_NODE } from '#runtime/node-version.js';
 import { type ExistingSetup, valueAt } from './existing-setup.js';
 import type { Installation } from './installation.js';
 import type { Step } from './steps.js';
@@ -12,6 +16,9 @@ const COMPOSE_FILE = 'compose.yaml';
 const ONE_ACCOUNT = 'The units and the container must run as the owner of the data.';
 /** A path in a unit, which is quoted if it has a space. */
 const UNIT_WORD = /-?"[^"]*"|\S+/g;
+const NODE_PATH = /^\/(.*\/)?node(js)?[-\d]*$/;
+/** Node prints its version in a few milliseconds, unless the disk is slow. */
+const NODE_START_MS_MAX = 10_000;
 
 /** Yields the faults. `names` are the files that `halo init` would write for the setup. */
 export function* serviceFaults(
@@ -27,7 +34,7 @@ export function* serviceFaults(
   yield* ownerFaults(setup, installation);
 }
 
-function* unitFaults(file: string, setup: ExistingSetup, { user, owner }: Installation) {
+function* unitFaults(file: string, setup: ExistingSetup, { user, owner, program }: Installation) {
   const text = setup.text(file) ?? '';
   const isEdited =
     setup.variables.get('HALO_POLICY_EDITS') === 'true' &&
@@ -55,9 +62,37 @@ function* unitFaults(file: string, setup: ExistingSetup, { user, owner }: Instal
     const reason = 'It changes the owner of data/, which can lock out a running Halos.';
     yield { file, what: 'outdated ExecStartPre', reason };
   }
+  for (const node of new Set(valuesOf('ExecStart').map(programOf))) {
+    const version = nodeVersionOf(node, resolve(setup.directory, file));
+    if (version === undefined || oldNodeMessage(version) === undefined) continue;
+    const reason =
+      `It runs Node.js ${version}, and this release needs ${SUPPORTED_NODE}.\n` +
+      `Upgrade ${node}, or replace it with ${program[0]}.`;
+    yield { file, what: 'outdated Node.js in ExecStart', reason };
+  }
   if (![user, uidIn(owner)].includes(valuesOf('User').at(-1) ?? user)) {
     yield { file, what: 'outdated User', reason: `${ONE_ACCOUNT}\nSet it to ${user}.` };
   }
+}
+
+/** Returns the first word of a unit's command, without its quotes and escapes. */
+function programOf(command: string): string {
+  const [word = ''] = command.match(UNIT_WORD) ?? [];
+  return word.replace(/^"|"$/g, '').replace(/([%$])\1/g, '$1');
+}
+
+/**
+ * Runs the Node that a unit names, and returns its version. Undefined for any other program, and
+ * for one that does not run on this machine. Root runs it as the account that can change the unit
+ * or else the program, because that account must not gain root's rights through the check.
+ */
+function nodeVersionOf(node: string, unit: string): string | undefined {
+  if (!NODE_PATH.test(node) || !existsSync(node)) return undefined;
+  const owner = [unit, node].map((path) => statSync(path)).find(({ uid }) => uid !== 0);
+  const account = process.getuid?.() === 0 && owner ? { uid: owner.uid, gid: owner.gid } : {};
+  const options = { ...account, env: {}, cwd: '/', timeout: NODE_START_MS_MAX };
+  const { stdout } = spawnSync(node, ['--version'], { ...options, encoding: 'utf8' });
+  return /^v(\d+\.\d+\.\d+)/.exec(stdout ?? '')?.[1];
 }
 
 function* composeFaults(compose: unknown, { owner }: Installation) {
