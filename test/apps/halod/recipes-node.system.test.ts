@@ -29,7 +29,8 @@ async function testRecipes(t: Test): Promise<void> {
   const root = t.testdir();
   const client = { ...CLAUDE_CODE, program: writeScript(join(root, 'claude'), AGENT) };
   const runner = await CiRunner.start(t, 'claude-code', client, 'files');
-  const PATH = `${root}:${dirname(writeScript(join(root, 'project/node'), PROJECT_NODE))}:/usr/bin:/bin`;
+  writeScript(join(root, 'node'), PROJECT_NODE);
+  const PATH = `${root}:/usr/bin:/bin`;
   const inImage = (script: string, node: string): string => {
     const copy = otherNode(join(root, 'image/node'), node);
     return script.replaceAll(dirname(IMAGE_NODE), dirname(copy));
