@@ -13,7 +13,8 @@ import { matches } from '#test/fixtures/match.js';
 import { CiRunner, NOT_ON_GITHUB, recipeWith } from './fixtures/ci-runner.js';
 import { CURRENT, OLD, otherNode, requireOldNode, writeScript } from './fixtures/other-node.js';
 
-const AGENT = `node -p process.version
+const AGENT = `[ "$1" = -p ] || exit
+node -p process.version
 hook=$(node -p 'require(process.env.CLAUDE_CONFIG_DIR + "/settings.json")
   .hooks.PreToolUse[0].hooks[0].command')
 echo '{"session_id":"s","cwd":"/","tool_name":"Bash","tool_input":{"command":"ls"}}' |
