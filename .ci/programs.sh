@@ -54,9 +54,9 @@ install_system_test_programs() {
   export NODE_22_PROGRAM=$tools/node-22/bin/node
 }
 
-# Puts conda-forge's Node on the PATH. It is an earlier release of Node 26, built without `Temporal`.
+# Puts conda-forge's oldest Node 26 on the PATH. It lacks later fixes, and `Temporal`.
 use_conda_node() {
-  install_conda node-26 '' nodejs=26
+  install_conda node-26 '' nodejs=26.1
   export PATH=$tools/node-26/bin:$PATH
   node --version
 }

@@ -17,7 +17,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import zlib from 'node:zlib';
+import './require-node.mjs';
 import { hasTestPackages, installTestPackages, updateTestPackagesLink } from './test-packages.mjs';
 
 const COMPILER = 'node_modules/typescript-native/bin/tsc';
@@ -80,12 +80,6 @@ function hasLostOutput() {
 
 /** Returns why this machine cannot build Halos, before a tool fails with a stack trace. */
 function findObstacle() {
-  if (zlib.crc32 === undefined) {
-    return (
-      'Halos needs Node.js 20 from 20.19, or 22.2 or newer, but this is Node.js ' +
-      `${process.versions.node}. Install a current version from https://nodejs.org, and try again.`
-    );
-  }
   if (existsSync(COMPILER)) return undefined;
   if (process.env.npm_config_global !== 'true') return 'The compiler is missing. Run: npm ci';
   return (

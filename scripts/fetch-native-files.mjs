@@ -14,10 +14,20 @@ for (const { arch, packageName, installedFile } of NATIVE_BINARIES) {
   using downloads = mkdtempDisposableSync(join(tmpdir(), 'halos-native-'));
   const wanted = `${packageName}@${NATIVE_VERSION}`;
   // npm passes its own options to a script, so these override those of an outer `npm pack`.
-  const options = ['--pack-destination=.', '--no-dry-run', '--prefer-offline', '--fetch-retries=0'];
-  const { status } = spawnSync('npm', ['pack', wanted, ...options], { cwd: downloads.path });
+  const options = [
+    '--pack-destination=.',
+    '--no-dry-run',
+    '--no-json',
+    '--prefer-offline',
+    '--fetch-retries=0',
+  ];
+  const { status, stderr } = spawnSync('npm', ['pack', wanted, ...options], {
+    cwd: downloads.path,
+  });
   if (status !== 0) {
-    console.error(`npm cannot download ${wanted}. This build has no native front end for ${arch}.`);
+    const [, code = 'no error code'] = /npm error code (\S+)/.exec(stderr) ?? [];
+    console.error(`npm cannot download ${wanted} (${code}).`);
+    console.error(`On Linux ${arch}, this build uses the portable front end.`);
     continue;
   }
   mkdirSync(dirname(installedFile), { recursive: true });

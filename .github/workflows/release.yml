@@ -26,6 +26,11 @@ jobs:
       - name: Check that the tag names the package's version
         run: test "$GITHUB_REF_NAME" = "v$(node -p 'require("./package.json").version')"
       - run: npm run release -- "$RUNNER_TEMP/release"
+      - name: Check that the package has the native front end for both CPUs
+        run: |
+          for arch in x64 arm64; do
+            tar --list --file="$RUNNER_TEMP/release/halos-${GITHUB_REF_NAME#v}.tgz" | grep "uws_linux_$arch"
+          done
       - uses: actions/upload-artifact@v7
         with:
           name: release

@@ -1,7 +1,7 @@
 /** On a real old Node, each program names the version that it needs, and a hook blocks. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
+import { delimiter, dirname, join } from 'node:path';
 import t from 'tap';
 import { block } from '#apps/halod/hook/block.js';
 import { CODING_AGENTS, type CodingAgent } from '#coding-agents/names.js';
@@ -16,7 +16,9 @@ import { requireInstalled } from '../fixtures/installed.js';
 import { programPath } from '../fixtures/programs/new-setup.js';
 
 const NODES = process.env['OLD_NODE_PROGRAMS']?.split(delimiter) ?? [];
-const { bin } = JSON.parse(readFileSync('package.json', 'utf8'));
+const { bin, scripts } = JSON.parse(readFileSync('package.json', 'utf8'));
+const ADVICE =
+  'If it is installed, put it first on the PATH, and run halod setup for your coding agent.';
 
 /** What a hook does after any other failure. */
 function blocked(agent: CodingAgent, text: string) {
@@ -33,6 +35,7 @@ requireInstalled(t, 'An old Node', NODES.length > 0);
 for (const node of NODES) {
   const version = execFileSync(node, ['-p', 'process.versions.node'], { encoding: 'utf8' }).trim();
   const message = oldNodeMessage(version);
+  const forHalod = `halod: ${message} ${ADVICE}`;
   const run = (...args: string[]) => {
     const options = { env: { NODE_NO_WARNINGS: '1', PATH: '/nowhere' }, encoding: 'utf8' } as const;
     const { status, stdout, stderr } = spawnSync(node, args, options);
@@ -46,14 +49,23 @@ for (const node of NODES) {
     }
   });
 
+  t.test(`on Node ${version}, npm ci fails with the version that it needs`, async (t) => {
+    const env = { NODE_NO_WARNINGS: '1', PATH: dirname(node) };
+    const { status, stderr } = spawnSync('/bin/sh', ['-c', scripts.prepare], {
+      env,
+      encoding: 'utf8',
+    });
+    t.strictSame({ status, stderr }, { status: 1, stderr: `${message}\n` });
+  });
+
   t.test(`on Node ${version}, a downloaded hook blocks its call`, async (t) => {
     const root = scratchRoot(t);
     const downloaded = confinedHalod(join(root, 'halod.cjs'), root);
     for (const agent of CODING_AGENTS) {
-      t.strictSame(run(downloaded, 'hook', agent), blocked(agent, `halod: ${message}`), agent);
+      t.strictSame(run(downloaded, 'hook', agent), blocked(agent, forHalod), agent);
     }
     const reordered = run(downloaded, 'hook', '--wait', '1s', 'copilot');
-    t.strictSame(reordered, blocked('copilot', `halod: ${message}`), 'with options first');
+    t.strictSame(reordered, blocked('copilot', forHalod), 'with options first');
     t.equal(run(downloaded, 'hook', 'misspelled').status, 2);
   });
 
@@ -61,7 +73,7 @@ for (const node of NODES) {
     const root = scratchRoot(t);
     // In the package, the program is an ES module.
     const programs = ['halod.cjs', 'halod.mjs'].map((one) => confinedHalod(join(root, one), root));
-    const failed = { status: 1, stdout: '', stderr: `halod: ${message}\n` };
+    const failed = { status: 1, stdout: '', stderr: `${forHalod}\n` };
     for (const program of programs) t.strictSame(run(program, '--help'), failed, program);
     otherNode(join(root, 'usr/local/lib/halod/node'), CURRENT);
     for (const program of programs)

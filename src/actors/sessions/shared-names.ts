@@ -12,8 +12,6 @@ export class SharedNames {
 
   /** Returns the interned copy of each name. */
   of(names: readonly string[]): readonly string[] {
-    return names.map((name) => {
-      return this.names.getOrInsert(name, name);
-    });
+    return names.map((name) => this.names.getOrInsert(name, name));
   }
 }

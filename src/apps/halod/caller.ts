@@ -3,8 +3,10 @@
  * stop waiting for an approver once its coding agent has gone.
  */
 import { writeSync } from 'node:fs';
+import { callerPid } from './caller-process.js';
 
 const PARENT = process.ppid;
+const CALLER = callerPid();
 
 export function isAlive(pid: number): boolean {
   try {
@@ -15,6 +17,7 @@ export function isAlive(pid: number): boolean {
 }
 
 export function isCallerGone(): boolean {
+  if (CALLER !== PARENT && !isAlive(CALLER)) return true;
   // Windows keeps reporting a parent that has exited.
   if (process.platform === 'win32') return !isAlive(PARENT);
   if (process.ppid !== PARENT) return true;

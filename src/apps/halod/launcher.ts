@@ -28,6 +28,7 @@ import { attempt } from './attempt.js';
 import { NODE_LINK, PROGRAM_COPY, PROGRAM_LINK } from './file-names.js';
 import type { Host } from './host.js';
 import { findNode, isManaged, type Start } from './node/finder.js';
+import { KEEP_OWN_NODE_OPTIONS } from './node/node-options.js';
 import { nodeSearch, SYSTEM_NODES } from './node/search.js';
 import type { StateDirectory } from './state.js';
 
@@ -83,15 +84,14 @@ export function renewLauncher(start: Start, host: Host): void {
     const text = readFileSync(join(bin, 'halod'), 'utf8');
     const modules = { fs: { readdirSync, realpathSync, statSync }, spawnSync };
     const linked = readlinkSync(join(bin, NODE_LINK));
+    // The launcher is the user's, so its own rules apply, whichever account owns the program.
+    const asLaunched = { ...start, node: linked, isLaunched: true };
     if (!isLaunched) {
       const isOwn = realpathSync(join(bin, PROGRAM_LINK)) === realpathSync(start.program);
-      if (!isOwn || isManaged(start, modules)) return;
+      if (!isOwn || isManaged(asLaunched, modules)) return;
     }
     // A project can choose the Node of a command that is typed, so only the search can adopt it.
-    const node =
-      isLaunched || linked === start.node
-        ? start.node
-        : findNode({ ...start, node: linked }, modules);
+    const node = isLaunched || linked === start.node ? start.node : findNode(asLaunched, modules);
     if (node === undefined) return;
     // The `PATH` is left out for the same reason.
     const earlierLink = LINK_LINE.exec(text)?.[1]?.replace(/'([^']*)'|\\(')/g, '$1$2') ?? '';
@@ -145,15 +145,7 @@ node=$bin/${NODE_LINK}
 program=$bin/${PROGRAM_LINK}
 [ -f "$program" ] || program=$bin/${PROGRAM_COPY}
 
-# A project's preloads and debugger are not meant for halod, and can keep it from starting.
-case " $NODE_OPTIONS" in *' -r '* | *--require* | *--import* | *loader* | *--inspect*)
-  case $NODE_OPTIONS in
-    *--use-system-ca*) NODE_OPTIONS=--use-system-ca ;;
-    *--use-openssl-ca*) NODE_OPTIONS=--use-openssl-ca ;;
-    *) unset NODE_OPTIONS ;;
-  esac
-esac
-
+${KEEP_OWN_NODE_OPTIONS}
 # Once a package manager moves its link, the previous version may have lost its libraries.
 if [ -x "$node" ] && { [ "$link" -ef "$node" ] || [ ! -e "$link" ]; }; then
   exec "$node" ${AS_COMMONJS} "$program" "$@"

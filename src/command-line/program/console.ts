@@ -92,9 +92,12 @@ async function confirm(question: string): Promise<boolean> {
   return /^\s*y(es)?\s*$/i.test(String(answer[0] ?? ''));
 }
 
+/** The end of commander's error for too many arguments, which lists them all. */
+const EXCESS_ARGUMENTS = /(?<=^error: too many arguments.* but got \d+): [\s\S]*/;
+
 /**
- * Makes the command throw instead of exiting, write to `console` at its width, and redact the
- * credentials of URLs in its error messages.
+ * Makes the command throw instead of exiting, write to `console` at its width, and keep excess
+ * arguments and the credentials of URLs out of its error messages. An argument may be a secret.
  */
 export function applyConsole(command: Command, console: Console): Command {
   setTerminalWidth(console.columns);
@@ -102,7 +105,7 @@ export function applyConsole(command: Command, console: Console): Command {
     .exitOverride()
     .configureOutput({
       writeOut: (text) => console.out(text),
-      writeErr: (text) => console.err(withoutCredentials(text)),
+      writeErr: (text) => console.err(withoutCredentials(text.replace(EXCESS_ARGUMENTS, '.\n'))),
     })
     .configureHelp({ minWidthToWrap: 20, subcommandTerm: commandTerm })
     .showHelpAfterError('(run with --help for usage)');

@@ -16,6 +16,7 @@ import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
 import { type Host, systemHost } from '#apps/halod/host.js';
 import { installLauncher, launcherPath, missingProgram } from '#apps/halod/launcher.js';
+import { ownNodeOptions } from '#apps/halod/node/node-options.js';
 import { installService, uninstallService } from '#apps/halod/service.js';
 import { StateDirectory } from '#apps/halod/state.js';
 import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
@@ -109,7 +110,7 @@ t.test('concurrent setups each install the launcher', async (t) => {
   );
 });
 
-t.test('a project’s preloads and debugger do not reach halod, but its CA options do', async (t) => {
+t.test('of a project’s options for Node, only those for the network reach halod', async (t) => {
   const { host, state, environment, write } = machine(t, NVM);
   await installLauncher(state, environment, host);
   write(`${NVM}/bin/node`, 'printf %s "$NODE_OPTIONS"');
@@ -117,10 +118,15 @@ t.test('a project’s preloads and debugger do not reach halod, but its CA optio
     ['--require ./.pnp.cjs', ''],
     ['-r ts-node/register --use-openssl-ca', '--use-openssl-ca'],
     ['--inspect-brk', ''],
+    [
+      '--use-system-ca --no-experimental-fetch --dns-result-order=verbatim',
+      '--use-system-ca --dns-result-order=verbatim',
+    ],
     ['--dns-result-order=ipv4first', '--dns-result-order=ipv4first'],
   ]) {
     const env = { ...environment, NODE_OPTIONS: given };
     t.equal(spawnSync(launcherPath(state), { env, encoding: 'utf8' }).stdout, kept);
+    t.equal(ownNodeOptions(given), kept);
   }
 });
 

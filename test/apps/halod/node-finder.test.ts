@@ -14,11 +14,19 @@ t.test('on Windows, it tries other versions and the installer’s, but not the P
   supported('project/node.exe');
   supported('nvm/cache/node.exe');
   const node = writeScript(join(root, 'nvm/v22.1.0/node.exe'), 'echo');
-  const environment = { PATH: join(root, 'project'), ProgramFiles: join(root, 'Program Files') };
+  const environment = {
+    PATH: join(root, 'project'),
+    ProgramFiles: join(root, 'Program Files'),
+    NVM_HOME: join(root, 'home'),
+  };
   const start = { ...START, node, environment, isLaunched: false, platform: 'win32' } as const;
   const find = () => findNode(start, { fs, spawnSync });
   t.equal(find(), undefined);
-  for (const path of ['Program Files/nodejs/node.exe', 'nvm/v26.1.0/node.exe']) {
+  for (const path of [
+    'Program Files/nodejs/node.exe',
+    'home/v26.2.0/node.exe',
+    'nvm/v26.1.0/node.exe',
+  ]) {
     const installed = supported(path);
     t.equal(find(), installed);
   }

@@ -109,6 +109,37 @@ testWithOldNode(
   },
 );
 
+for (const [tool, node] of [
+  ['/opt/homebrew', '/opt/homebrew/opt/node@26/bin/node'],
+  ['.config/nvm', '.config/nvm/versions/node/v26.1.0/bin/node'],
+] as const) {
+  testWithOldNode(`the Node of ${tool} is found, although that is a Git checkout`, async (t) => {
+    const { at, hook } = await outdatedLaptop(t);
+    mkdirSync(at(`${tool}/.git`), { recursive: true });
+    matches(t, await hook(dirname(otherNode(at(node), CURRENT))), ALLOWED);
+  });
+}
+
+testWithOldNode('an option that only the project’s Node has does not stop halod', async (t) => {
+  const { at, word, run } = await outdatedLaptop(t);
+  otherNode(at(NVM), CURRENT);
+  for (const program of ['.local/bin/halod', LAUNCHER]) {
+    const result = await run(`NODE_OPTIONS=--no-experimental-fetch ${word(program)} --help`);
+    matches(t, result, { code: 0, out: /^Usage: halod/ }, program);
+  }
+});
+
+testWithOldNode('the second run takes the first one’s parent for its caller', async (t) => {
+  const { at, word, run } = await outdatedLaptop(t);
+  const module = import.meta.resolve('#apps/halod/coverage/command-line.js');
+  const print = `import('${module}').then((found) => console.log(found.callerWords().at(-2)))`;
+  const passProbe = `[ "$1" != -p ] || exec echo ${word(NVM)}`;
+  writeScript(at(NVM), `${passProbe}\nexec ${shellWord(CURRENT)} -e ${shellWord(print)}`);
+  const agent = `child_process.execFileSync(process.argv[1], ['token'], { stdio: 'inherit' })`;
+  const line = `${shellWord(CURRENT)} -e ${shellWord(agent)} ${word(LAUNCHER)} --bare`;
+  matches(t, await run(line), { code: 0, out: '--bare\n' });
+});
+
 testWithOldNode('a Node among a project’s files is never run or linked', async (t) => {
   const { at, word, run, hook, plant, linkedNode } = await outdatedLaptop(t);
   plant('project/src/tools/node');
@@ -170,6 +201,9 @@ testWithOldNode('a managed halod takes only a Node that users cannot change', as
     run(`${word('own/bin/node')} ${word(program)} hook claude-code --help`, users);
   matches(t, await direct(), { code: 2, err: /ask your administrator/ });
   matches(t, await hook(users), BLOCKED, 'through the user’s launcher');
+  const inImage = otherNode(at('/usr/local/lib/halod/node'), CURRENT);
+  matches(t, await direct(), { code: 0, out: /^Usage: halod hook/ }, 'the Node of an image');
+  rmSync(inImage);
   otherNode(at('/usr/local/bin/node'), CURRENT);
   matches(t, await direct(), { code: 0, out: /^Usage: halod hook/ });
   matches(t, await hook(users), ALLOWED);

@@ -11,14 +11,17 @@ export async function obtainGoogle(
 ): Promise<Credential> {
   const send = (url: URL, { method = 'GET', headers, body }: RequestInit) =>
     client.fetch(url, { method, headers: [...(headers as Headers)], body: body ?? null });
-  const auth = await new GoogleAuth({
+  const google = new GoogleAuth({
     scopes: 'https://www.googleapis.com/auth/cloud-platform',
     // Without this, the library looks up a project by running gcloud or calling the metadata
     // service.
     projectId: project,
-    ...(credentialsFile !== undefined && { keyFilename: credentialsFile }),
     clientOptions: { transporterOptions: { fetchImplementation: send as unknown as typeof fetch } },
-  }).getClient();
+  });
+  // As an option, the file would print a warning at each renewal. The warning is about files from
+  // untrusted sources, and the library has no other way to load a credential of any type.
+  Object.assign(google, { keyFilename: credentialsFile });
+  const auth = await google.getClient();
   // With workload identity federation, the library gives its token exchange a client of its own.
   const { stsCredential } = auth as { stsCredential?: { transporter: unknown } };
   if (stsCredential !== undefined) stsCredential.transporter = auth.transporter;

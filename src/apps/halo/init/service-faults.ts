@@ -67,7 +67,9 @@ function* unitFaults(file: string, setup: ExistingSetup, { user, owner, program 
     if (version === undefined || oldNodeMessage(version) === undefined) continue;
     const reason =
       `It runs Node.js ${version}, and this release needs ${SUPPORTED_NODE}.\n` +
-      `Upgrade ${node}, or replace it with ${program[0]}.`;
+      `Upgrade ${node}. Or replace it with ${program[0]}, and the path after it with that of\n` +
+      'the package that this Node.js installs. Then copy the unit to /etc/systemd/system again,\n' +
+      'and run `systemctl daemon-reload`.';
     yield { file, what: 'outdated Node.js in ExecStart', reason };
   }
   if (![user, uidIn(owner)].includes(valuesOf('User').at(-1) ?? user)) {

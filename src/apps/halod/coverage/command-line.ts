@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { attempt } from '../attempt.js';
+import { callerPid } from '../caller-process.js';
 
 /** An agent can start its helper through a shell, and that through a launcher script. */
 const SHELL = /^-?(?:ba|da|k|z|a|fi)?sh$/;
@@ -21,7 +22,7 @@ interface Process {
 export function callerWords(): readonly string[] {
   if (process.platform === 'win32') return [];
   const processOf = process.platform === 'linux' ? fromProc : fromPs;
-  let pid = process.ppid;
+  let pid = callerPid();
   for (let shells = 0; shells <= SHELLS_MAX; shells += 1) {
     const { parent = 0, words = [] } = attempt(() => processOf(pid)) ?? {};
     if (!SHELL.test(basename(words[0] ?? ''))) return words;

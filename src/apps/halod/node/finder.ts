@@ -49,7 +49,7 @@ export function findNode(start: Start, modules: SystemModules): string | undefin
   const deadlineMs = SEARCH_MS_MAX + process.uptime() * 1000;
   const outputOf = (file: string, ...args: string[]): string | undefined => {
     const { status, stdout } = modules.spawnSync(file, args, {
-      env: start.environment,
+      env: { ...start.environment, NODE_OPTIONS: '' },
       encoding: 'utf8',
       stdio: ['ignore', 'pipe', 'ignore'],
       timeout: Math.max(1, Math.round(deadlineMs - process.uptime() * 1000)),
@@ -71,20 +71,28 @@ export function findNode(start: Start, modules: SystemModules): string | undefin
 }
 
 /**
- * Lists the other versions of this Node, and the installer's. On Windows, the settings name Node by
- * its path, so the `PATH` has never had a say.
+ * Lists the other versions of this Node, those of nvm, and the installer's. On Windows, the
+ * settings name Node by its path, so the `PATH` has never had a say.
  */
-function windowsCandidates({ node, environment }: Start, { fs }: SystemModules): string[] {
+function windowsCandidates({ node, environment }: Start, modules: SystemModules): string[] {
+  const { NVM_HOME: nvm, ProgramFiles: programs } = environment;
+  return [
+    ...otherVersions(node, modules),
+    ...(nvm ? otherVersions(`${nvm}/v0/node.exe`, modules) : []),
+    ...(programs ? [`${programs}/nodejs/node.exe`] : []),
+  ];
+}
+
+/** Lists the paths that differ from `node` only in their version numbers. */
+function otherVersions(node: string, { fs }: SystemModules): string[] {
   const [root = '', ...parts] = node.split(/[\\/]/);
   const namesFor = (part: string, folder: string): string[] =>
     VERSION_NAME.test(part)
       ? (attempt(() => fs.readdirSync(`${folder}/`)) ?? []).filter((one) => VERSION_NAME.test(one))
       : [part];
-  const otherVersions = parts.reduce(
+  return parts.reduce(
     (folders, part) =>
       folders.flatMap((folder) => namesFor(part, folder).map((name) => `${folder}/${name}`)),
     [root],
   );
-  const programs = environment['ProgramFiles'];
-  return programs ? [...otherVersions, `${programs}/nodejs/node.exe`] : otherVersions;
 }

@@ -4,9 +4,11 @@
  */
 
 import { SUPPORTED_NODE } from '#runtime/node-version.js';
+import { CALLER_VARIABLE } from '../caller-process.js';
 import type { PreparedBlocks } from '../hook/prepared-blocks.js';
 import { STOP_SIGNALS } from '../stop-signals.js';
 import { findNode, isManaged, type Start } from './finder.js';
+import { ownNodeOptions } from './node-options.js';
 
 /** Set by the bundler. */
 declare const HALOD_BLOCKS: PreparedBlocks;
@@ -29,10 +31,17 @@ export async function runOnOldNode(start: Start, message: string): Promise<void>
     if (args[0] === '--version') return fail(`${message} It must be the first node on the PATH.`);
     const node = process.env[RERUN_VARIABLE] ? undefined : findNode(start, modules);
     if (node === undefined) {
-      const advice = ' Only root must be able to change that Node.js, so ask your administrator.';
-      return fail(isManaged(start, modules) ? message + advice : message);
+      const advice = isManaged(start, modules)
+        ? 'Only root must be able to change that Node.js, so ask your administrator.'
+        : 'If it is installed, put it first on the PATH, and run halod setup for your coding agent.';
+      return fail(`${message} ${advice}`);
     }
-    const env = { ...process.env, [RERUN_VARIABLE]: '1' };
+    const env = {
+      ...process.env,
+      NODE_OPTIONS: ownNodeOptions(process.env['NODE_OPTIONS']),
+      [RERUN_VARIABLE]: '1',
+      [CALLER_VARIABLE]: `${process.pid} ${process.ppid}`,
+    };
     const words = [...process.execArgv, start.program, ...args];
     const child = spawn(node, words, { env, stdio: 'inherit' });
     for (const name of STOP_SIGNALS) process.on(name, () => child.kill(name));

@@ -14,10 +14,21 @@ export const SYSTEM_NODES = [
   '/usr/bin/node',
 ];
 /**
+ * Where Homebrew puts a version that it does not link, and where dev containers have nvm. Both
+ * tools are Git checkouts, so the search would not take their Node from the `PATH`.
+ */
+const TOOL_NODES = [
+  '/opt/homebrew/opt/node@*/bin/node',
+  '/usr/local/opt/node@*/bin/node',
+  '/usr/local/share/nvm/versions/node/*/bin/node',
+];
+/**
  * Where version managers put Node, below the home directory. An editor's `PATH` often lacks them.
  */
 const VERSION_MANAGER_NODES = [
   '.nvm/versions/node/*/bin/node',
+  '.config/nvm/versions/node/*/bin/node',
+  '.nodenv/versions/*/bin/node',
   '.volta/bin/node',
   '.local/share/fnm/aliases/default/bin/node',
   '.local/share/mise/installs/node/*/bin/node',
@@ -41,6 +52,7 @@ export function nodeSearch(node: string, systemRoot: string): string {
     '"$@"',
     otherVersions,
     ...SYSTEM_NODES.map((path) => shellWord(systemRoot + path)),
+    ...TOOL_NODES.map((pattern) => (systemRoot && shellWord(systemRoot)) + pattern),
     ...VERSION_MANAGER_NODES.map((path) => `"$HOME"/${path}`),
     '"$on_path"',
   ];

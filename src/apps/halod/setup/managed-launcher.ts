@@ -39,7 +39,8 @@ find_node() (
   PATH=/usr/bin:/bin
   IFS='
 '
-  for candidate in ${HOME}/node $(cat ${NODES}) /usr/bin/node /usr/local/bin/node; do
+  for candidate in ${HOME}/node $(cat ${NODES}) /usr/bin/node /usr/local/bin/node \\
+    /usr/local/lib/halod/node; do
     usable_node "$candidate" && break
   done
 ) 2>/dev/null

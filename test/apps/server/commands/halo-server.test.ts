@@ -113,6 +113,7 @@ t.test('invalid usage of halo-server exits with code 2 and the reason', async (t
     [['serve', '--database-url-file', secret], /not a URL/],
     [['serve', `--database-url=${secret}`], /unknown option/],
     [['serve', '--dev', secret], /too many arguments/],
+    [['serve', '--dev', 'a\nb', 'hunter2'], /too many arguments.* but got 2\.\n/],
     [[secret], /unknown command/],
   ];
   for (const [args, message] of wrong) {
