@@ -17,8 +17,7 @@ import { programPath } from '../fixtures/programs/new-setup.js';
 
 const NODES = process.env['OLD_NODE_PROGRAMS']?.split(delimiter) ?? [];
 const { bin, scripts } = JSON.parse(readFileSync('package.json', 'utf8'));
-const ADVICE =
-  'If it is installed, put it first on the PATH, and run halod setup for your coding agent.';
+const ADVICE = 'If it is installed, put it first on the PATH, and run halod setup for your agent.';
 
 /** What a hook does after any other failure. */
 function blocked(agent: CodingAgent, text: string) {

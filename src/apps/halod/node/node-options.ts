@@ -20,7 +20,7 @@ export function ownNodeOptions(given = ''): string {
 }
 
 /** The same as shell code, which changes the variable. */
-export const KEEP_OWN_NODE_OPTIONS = `# A project's options are meant for its own Node, and can keep halod from starting.
+export const KEEP_OWN_NODE_OPTIONS = `# A project's options can keep halod from starting.
 if [ -n "$NODE_OPTIONS" ]; then
   own_options=
   for option in $NODE_OPTIONS; do

@@ -33,7 +33,7 @@ export async function runOnOldNode(start: Start, message: string): Promise<void>
     if (node === undefined) {
       const advice = isManaged(start, modules)
         ? 'Only root must be able to change that Node.js, so ask your administrator.'
-        : 'If it is installed, put it first on the PATH, and run halod setup for your coding agent.';
+        : 'If it is installed, put it first on the PATH, and run halod setup for your agent.';
       return fail(`${message} ${advice}`);
     }
     const env = {
