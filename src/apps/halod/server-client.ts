@@ -11,7 +11,7 @@ import { once } from 'node:events';
 import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { request as httpsRequest, type RequestOptions } from 'node:https';
 import { isIP } from 'node:net';
-import { connect, createSecureContext, type SecureContext } from 'node:tls';
+import { createSecureContext, type SecureContext } from 'node:tls';
 import type { ApiRequest } from '#client/api/operations.js';
 import { AttemptBudget } from '#client/repeats/attempt-budget.js';
 import { type Outage, outageOfConnection, outageOfResponse } from '#client/repeats/outage.js';
@@ -25,6 +25,7 @@ import { isLoopback, isLoopbackUrl } from '#command-line/options/option-values.j
 import { type Console, printable } from '#command-line/program/console.js';
 import { UsageError } from '#command-line/program/exit-codes.js';
 import { hostOf } from '#http/outbound/no-proxy.js';
+import { secureTunnel } from '#http/outbound/tunnel-tls.js';
 import { parseObject } from '#runtime/json.js';
 import { readCapped } from '#runtime/read-capped.js';
 import { delay } from '#runtime/time/clock.js';
@@ -385,7 +386,7 @@ export class ServerClient {
     const socket = await openTunnel(this.proxy, url, signal, roots);
     const host = hostOf(url);
     const servername = isIP(host) === 0 ? host : '';
-    return { createConnection: () => connect({ socket, host, servername, ...trust }) };
+    return { createConnection: () => secureTunnel(socket, { host, servername, ...trust }) };
   }
 
   private interpret(

@@ -20,6 +20,7 @@ import { hostOf, isExempt, portOf } from './no-proxy.js';
 import { ABORTED, codeOf, isUntrusted, OutboundError } from './outbound-error.js';
 import { trustedCertificates } from './trust.js';
 import { openTunnel, type ProxySettings } from './tunnel.js';
+import { secureTunnel } from './tunnel-tls.js';
 
 /** How long connecting to one address may take while there is another to try. */
 const CONNECT_MAX_MS = 2_000;
@@ -167,7 +168,9 @@ export class OutboundClient {
   private secured(socket: Socket, request: OutboundRequest): Socket {
     const { url } = request;
     if (url.protocol !== 'https:') return socket;
-    return connectTls({ socket, host: hostOf(url), ...this.tlsOptions(request) });
+    const options = { host: hostOf(url), ...this.tlsOptions(request) };
+    // Only a direct connection is still being opened.
+    return socket.connecting ? connectTls({ ...options, socket }) : secureTunnel(socket, options);
   }
 
   private tlsOptions({
