@@ -89,7 +89,7 @@ function install(t: Test, source: string): (name: string) => string {
 
 async function governsCallAndKill(t: Test, setup: NewSetup, user: string): Promise<void> {
   await setup.up();
-  t.match(setup.output, /HTTP front end selected\..*native/);
+  t.match(setup.output, /"front":"native".*HTTP front end selected/);
   const key = await setup.must('halo', 'key', 'create', user, '--name', 'report');
   const outcome = async () => {
     const sent = streamOf('messages', { model: 'claude-haiku-4-5' });

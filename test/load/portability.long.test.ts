@@ -19,7 +19,7 @@ t.test('only the baselines on uWebSockets.js import it or each other', async (t)
   const names = ['uws-process', ...Object.values(ON_UWS)].map((name) => `${name}.js`).sort();
   const importsOne = (file: string): boolean => {
     const code = readFileSync(new URL(file, folder), 'utf8');
-    return ['uWebSockets.js', ...names].some((name) => code.includes(`${name}';`));
+    return ['native/library.js', ...names].some((name) => code.includes(`${name}';`));
   };
   const scripts = readdirSync(folder).filter((file) => file.endsWith('.js'));
   t.strictSame(scripts.filter(importsOne).sort(), names);
