@@ -19,18 +19,12 @@ const halo = (...args: readonly string[]): Promise<Ran> => runCommand('halo', 'a
 /** Starts `halo audit tail --follow`. `printed` waits until its output contains the text. */
 function follow(t: Test, place: readonly string[]) {
   const child = spawnCommand('halo', 'audit', 'tail', '-n', '1', '--follow', '--json', ...place);
-  const stop = (): void => void child.kill('SIGKILL');
+  const stop = () => child.stop('SIGKILL');
   t.teardown(stop);
-  let output = '';
-  for (const stream of [child.stdout, child.stderr]) {
-    stream.on('data', (chunk) => {
-      output += chunk;
-    });
-  }
   const printed = async (text: string, what: string): Promise<void> => {
-    const isSettled = (): boolean => output.includes(text) || child.exitCode !== null;
+    const isSettled = (): boolean => child.output.includes(text) || child.exited;
     await eventually(isSettled, READY_WITHIN_MS, what);
-    matches(t, output, containing(text), what);
+    matches(t, child.output, containing(text), what);
   };
   return { printed, stop };
 }
@@ -111,7 +105,7 @@ t.test('a database can be read with or without running servers', async (t) => {
   await following.printed('"seq":', 'the newest record is shown');
   await servers[0]?.enroll();
   await following.printed('"kind":"device.enrolled"', 'new records are followed');
-  following.stop();
+  await following.stop();
   const beside = await halo('export', file, ...place, ...key);
   t.equal(beside.code, 0, beside.err);
   t.equal((await verdictOf(file)).status, 'verified');
