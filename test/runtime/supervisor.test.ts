@@ -115,6 +115,24 @@ t.test('shared state reaches all threads, including those that start later', asy
   t.equal(await ask('lastShared'), 'a new word', 'its successor was notified');
 });
 
+t.test('a value counts as shared with all once a blocked thread has acknowledged it', async (t) => {
+  const { supervisor } = await start(t);
+  const gate = new Int32Array(new SharedArrayBuffer(4));
+  const blocked = supervisor.eachFront(async (front) => front.blockAt(gate), RESPONSE_MAX_MS);
+  const sharedWithAll = () => supervisor.ask('echo', 'sharedWithAll', 0);
+  await supervisor.ask('echo', 'share', 'a new word');
+  const hasOwnValue = async () => 'actors-0' in (await supervisor.inspect()).sharedNames;
+  await eventually(hasOwnValue, RESPONSE_MAX_MS);
+  t.equal(await sharedWithAll(), 'nothing');
+  Atomics.store(gate, 0, 1);
+  Atomics.notify(gate, 0);
+  await blocked;
+  const isShared = async () => (await sharedWithAll().catch(() => undefined)) === 'word';
+  await t.resolves(eventually(isShared, RESPONSE_MAX_MS));
+  await t.rejects(supervisor.ask('echo', 'exit', 0));
+  await t.resolves(eventually(isShared, RESPONSE_MAX_MS), 'a restarted thread is told too');
+});
+
 for (const death of ['exit', 'throw', 'exhaust-memory']) {
   t.test(`a thread that dies by ${death} fails pending requests and is replaced`, async (t) => {
     const { supervisor, ask, fatal } = await start(t);

@@ -63,8 +63,6 @@ export interface ProgressEnvironment extends SettingsEnvironment {
 }
 
 const POLL_MS = 20;
-/** The pause after an edit is loaded, because the threads adopt a policy a moment apart. */
-const ADOPTED_WITHIN_MS = 100;
 /**
  * When a pending write counts as interrupted. A route completes an edit immediately after
  * requesting it.
@@ -97,7 +95,7 @@ export class EditProgress {
     let inEffect = false;
     while (edit.state === 'applied' && !inEffect && clock.monotonicMs() < endMs) {
       inEffect = await this.isInLoadedPolicy(edit);
-      await delay(clock, inEffect ? ADOPTED_WITHIN_MS : POLL_MS);
+      if (!inEffect) await delay(clock, POLL_MS);
     }
     const ending = inEffect ? (await ENDING.read(store, [id])).get(id) : undefined;
     if (ending !== undefined) await this.endOverrides(ending);
@@ -214,21 +212,17 @@ export class EditProgress {
     }
   }
 
+  /** A policy counts as loaded once all threads have it, because any of them may serve next. */
   private async isInLoadedPolicy(edit: StoredEdit): Promise<boolean> {
-    const { digest } = this.environment.settings;
-    if (this.missingFrom.get(edit.id) === digest) return false;
-    const text = await this.activeText(edit);
-    if (text === undefined) return false;
+    const { ask, settings } = this.environment;
+    const digest = settings.digestInAllThreads;
+    if (digest === undefined || this.missingFrom.get(edit.id) === digest) return false;
+    const files = await ask(decisions).policy(digest);
+    if (files === null) return false;
+    const text = files.find(({ name }) => name === edit.file)?.text ?? '';
     if (await hasChange(text, edit.change)) return true;
     this.missingFrom.set(edit.id, digest);
     return false;
-  }
-
-  private async activeText({ file }: StoredEdit): Promise<string | undefined> {
-    const { ask, settings } = this.environment;
-    const files =
-      settings.digest === undefined ? null : await ask(decisions).policy(settings.digest);
-    return files === null ? undefined : (files.find(({ name }) => name === file)?.text ?? '');
   }
 
   private hasWaited({ id }: StoredEdit, forMs: number): boolean {

@@ -134,7 +134,12 @@ export async function hostActors(define: DefineActor): Promise<void> {
     actorThreadControl(
       host,
       terms,
-      (shared) => settings.accept(shared as SharedSettings),
+      {
+        receiveShared: (shared) => settings.accept(shared as SharedSettings),
+        noteSharedWithAll: (digest) => {
+          settings.digestInAllThreads = digest;
+        },
+      },
       {
         facts: () => ({
           ...store.facts(),

@@ -41,8 +41,10 @@ const sweeper = sweepRegularly(store, environment);
 const board = new TermBoard(termBoardData([]), systemClock);
 const terms = new ThreadTerms({ ...environment, board, onFenced: () => undefined });
 
+const sharing = { receiveShared: () => undefined, noteSharedWithAll: () => undefined };
+
 serveControl(
-  actorThreadControl(host, terms, () => undefined, {
+  actorThreadControl(host, terms, sharing, {
     facts: () => store.facts(),
     close: async () => {
       sweeper.stop();

@@ -77,8 +77,7 @@ export class Supervisor<FrontControl extends FrontThreadControl> {
       ...environment,
       onShare: (name, value) => {
         this.shared = { name, value };
-        for (const { thread } of this.actorThreads) void this.sendShared(thread);
-        for (const front of this.fronts) void this.sendShared(front);
+        for (const thread of this.threads) void this.sendShared(thread);
         environment.onShare?.(name, value);
       },
     };
@@ -88,8 +87,11 @@ export class Supervisor<FrontControl extends FrontThreadControl> {
 
   /** Starts all threads. Actors continue to load in the background: see `inspect`. */
   async start(): Promise<void> {
-    const threads = [...this.actorThreads.map(({ thread }) => thread), ...this.fronts];
-    await Promise.all(threads.map((thread) => thread.start()));
+    await Promise.all(this.threads.map((thread) => thread.start()));
+  }
+
+  private get threads(): SupervisedThread<FrontControl | ActorThreadControl>[] {
+    return [...this.actorThreads.map(({ thread }) => thread), ...this.fronts];
   }
 
   /**
@@ -149,6 +151,24 @@ export class Supervisor<FrontControl extends FrontThreadControl> {
       this.sharedNames.set(name, shared.name);
     } catch (error) {
       this.report(name, error);
+    }
+    this.announceIfSharedWithAll();
+  }
+
+  /**
+   * Tells the actor threads once every running thread has the latest shared value. A thread that is
+   * down does not count, because it receives the value before it serves again.
+   */
+  private announceIfSharedWithAll(): void {
+    const name = this.shared?.name;
+    const running = this.threads.filter(({ state }) => state === 'running');
+    if (name === undefined || running.some(({ spec }) => this.sharedNames.get(spec.name) !== name))
+      return;
+    for (const { spec, thread } of this.actorThreads) {
+      if (thread.state !== 'running') continue;
+      thread
+        .call(async (control) => control.noteSharedWithAll(name))
+        .catch((error: unknown) => this.report(spec.name, error));
     }
   }
 

@@ -36,6 +36,8 @@ export interface ActorThreadControl extends ThreadControl {
   attachPeer(thread: string, actors: readonly string[], port: MessagePort): void;
   /** Fails all calls that are pending on an actor thread that has exited. */
   detachPeer(thread: string): void;
+  /** Reports that every running thread has acknowledged the shared value with this name. */
+  noteSharedWithAll(name: string): void;
   snapshots(): ActorThreadSnapshot;
   /** Starts the leader tasks of a term. Idempotent. */
   beginTerm(fence: Fence): void;
@@ -97,7 +99,7 @@ export function serveControl(control: ThreadControl): void {
 export function actorThreadControl(
   host: ActorHost,
   terms: ThreadTerms,
-  receiveShared: (shared: unknown) => void,
+  sharing: Pick<ActorThreadControl, 'receiveShared' | 'noteSharedWithAll'>,
   store: { facts(): Readonly<Record<string, number>>; close(): Promise<void> },
   peers?: FrontActors,
 ): ActorThreadControl {
@@ -111,8 +113,8 @@ export function actorThreadControl(
     });
   };
   return {
+    ...sharing,
     open: () => host.open(),
-    receiveShared,
     attach: (port) => {
       host.subscribe(port);
       serve(port);

@@ -15,6 +15,8 @@ export interface SharedSettings {
 export class AcceptedSettings {
   private shared: SharedSettings | undefined;
   private readonly listeners: Array<() => void> = [];
+  /** The digest of the last policy that every thread of the process has acknowledged. */
+  digestInAllThreads: string | undefined;
 
   /** `isExpected`: the server has a policy directory, so settings will arrive. */
   constructor(private readonly isExpected = false) {}
