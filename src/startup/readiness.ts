@@ -31,6 +31,11 @@ const POLL_PERIOD_MS = 500;
 const PROBE_MAX_MS = 10_000;
 /** Checks are more frequent during startup, so that the replica serves as soon as it can. */
 const STARTING_PERIOD_MS = 25;
+/**
+ * In a long start, the pause grows to this share of the time so far. Each check involves every
+ * thread, and would otherwise take CPU time from the work that the start is waiting for.
+ */
+const STARTING_PAUSE_SHARE = 0.05;
 /** After this long, the reasons for not being ready yet are logged. */
 const START_MAX_MS = 5_000;
 
@@ -71,7 +76,10 @@ export class ReadinessWatch {
 
   start(): void {
     this.startedAtMs = this.clock.monotonicMs();
-    this.repeat(() => this.probe());
+    this.repeat(
+      () => this.probe(),
+      () => this.storeProblem === undefined,
+    );
     this.repeat(() => this.report());
   }
 
@@ -85,13 +93,18 @@ export class ReadinessWatch {
     this.stopped = true;
   }
 
-  private repeat(work: () => Promise<void>): void {
+  private repeat(work: () => Promise<void>, hasSucceeded = () => false): void {
     if (this.stopped) return;
     void work().finally(() => {
-      const isSlow = this.hasBeenReady || this.condition === 'disk_full';
-      const pauseMs = isSlow ? POLL_PERIOD_MS : STARTING_PERIOD_MS;
-      this.clock.schedule(() => this.repeat(work), pauseMs);
+      const isSettled = this.hasBeenReady || this.condition === 'disk_full' || hasSucceeded();
+      const pauseMs = isSettled ? POLL_PERIOD_MS : this.startingPauseMs();
+      this.clock.schedule(() => this.repeat(work, hasSucceeded), pauseMs);
     });
+  }
+
+  private startingPauseMs(): number {
+    const shareMs = STARTING_PAUSE_SHARE * (this.clock.monotonicMs() - this.startedAtMs);
+    return Math.min(Math.max(shareMs, STARTING_PERIOD_MS), POLL_PERIOD_MS);
   }
 
   private async probe(): Promise<void> {

@@ -1,4 +1,5 @@
-/** Readiness when storage neither succeeds nor fails, as with a disk that hangs. */
+/** Readiness during a long start, and when storage hangs. */
+import { setImmediate } from 'node:timers/promises';
 import t from 'tap';
 import { silentLog } from '#runtime/log/log.js';
 import { systemClock } from '#runtime/time/clock.js';
@@ -35,4 +36,33 @@ t.test('a write check that hangs makes the replica unready until it completes', 
   state.isHung = false;
   hanging[0]!();
   await until(() => state.reasons.length === 0);
+});
+
+t.test('a long start is checked less and less often', async (t) => {
+  const state = { nowMs: 0, probes: 0, checks: 0 };
+  const timers: { atMs: number; run: () => void }[] = [];
+  const clock = {
+    ...systemClock,
+    monotonicMs: () => state.nowMs,
+    schedule: (run: () => void, afterMs: number) => {
+      timers.push({ atMs: state.nowMs + afterMs, run });
+      return { cancel: () => undefined };
+    },
+  };
+  const probe = async () => {
+    state.probes += 1;
+  };
+  const onCheck = async () => {
+    state.checks += 1;
+  };
+  const problems = async () => ['no policy is loaded'];
+  new ReadinessWatch({ probe, onCheck, problems, log: silentLog, url: '' }, clock).start();
+  while (state.nowMs < 60_000) {
+    await setImmediate();
+    const next = timers.sort((one, other) => one.atMs - other.atMs).shift()!;
+    state.nowMs = next.atMs;
+    next.run();
+  }
+  t.ok(state.probes <= 121, `${state.probes} writes to storage`);
+  t.ok(state.checks > 120 && state.checks <= 3 * 120, `${state.checks} checks`);
 });
