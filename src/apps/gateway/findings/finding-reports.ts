@@ -6,9 +6,10 @@
  */
 import { operation } from '#client/api/operations.js';
 import { type FindingReport, OPEN_FINDINGS_MAX } from '#client/secret-findings.js';
-import { mayBlameToken, type ServerCalls } from '#client/transport/server-calls.js';
+import type { ServerCalls } from '#client/transport/server-calls.js';
 import { RecentMap } from '#runtime/collections/recent-map.js';
-import type { Clock, Timer } from '#runtime/time/clock.js';
+import type { Clock } from '#runtime/time/clock.js';
+import { ReportQueue } from '../report-queue.js';
 
 const WAITING_MAX = 2_000;
 /**
@@ -20,21 +21,37 @@ const REPORT_MS_MAX = 10_000;
 const RETRY_MS = 5_000;
 
 export class FindingReports {
-  readonly counts = { sent: 0, retried: 0, dropped: 0 };
-  private readonly waiting: FindingReport[] = [];
+  private sent = 0;
+  private dropped = 0;
   /** The findings that are waiting or sent, to skip repetitions. The server ignores those too. */
   private readonly known = new RecentMap<string, boolean>(KNOWN_KEPT);
-  private readonly closing = new AbortController();
-  private sending: Promise<void> | undefined;
-  private retry: Timer | undefined;
+  private readonly queue: ReportQueue<FindingReport, { readonly isFull?: boolean | undefined }>;
 
-  constructor(
-    private readonly calls: ServerCalls,
-    private readonly clock: Clock,
-  ) {}
+  constructor(calls: ServerCalls, clock: Clock) {
+    this.queue = new ReportQueue(
+      {
+        batchMax: 1,
+        retryMs: RETRY_MS,
+        send: ([body], signal) =>
+          calls.call(operation('POST /api/v1/secret-findings', { body }), {
+            withinMs: REPORT_MS_MAX,
+            isValidBody: ({ isNew }) => typeof isNew === 'boolean',
+            needsRoute: true,
+            signal,
+          }),
+        settled: ([report], result) =>
+          this.noteOutcome(report, result.isOk && result.body.isFull !== true),
+      },
+      clock,
+    );
+  }
+
+  get counts(): Readonly<Record<'sent' | 'retried' | 'dropped', number>> {
+    return { sent: this.sent, retried: this.queue.retries, dropped: this.dropped };
+  }
 
   add(report: FindingReport): void {
-    const { waiting } = this;
+    const { waiting } = this.queue;
     const key = keyOf(report);
     if (this.known.get(key)) return;
     // A `hidden` secret was replaced before it reached the provider. Those are counted separately,
@@ -44,53 +61,26 @@ export class FindingReports {
       ({ user, agent }) => user === report.user && (user !== undefined || agent === report.agent),
     );
     if (sameKind.length >= WAITING_MAX || fromCaller.length >= WAITING_PER_CALLER_MAX) {
-      this.counts.dropped += 1;
+      this.dropped += 1;
       return;
     }
     this.known.set(key, true);
-    waiting.push(report);
-    if (this.retry === undefined) this.start();
+    this.queue.add([report]);
   }
 
   /** Gives the waiting reports one more attempt. */
-  async close(withinMs: number): Promise<void> {
-    const deadline = this.clock.schedule(() => this.closing.abort(), withinMs);
-    this.start();
-    await this.sending;
-    deadline.cancel();
-    this.retry?.cancel();
-    this.closing.abort();
+  close(withinMs: number): Promise<void> {
+    return this.queue.close(withinMs);
   }
 
-  private start(): void {
-    this.retry?.cancel();
-    this.retry = undefined;
-    if (this.closing.signal.aborted || this.waiting.length === 0) return;
-    this.sending ??= this.sendAll();
-  }
-
-  private async sendAll(): Promise<void> {
-    const { waiting, counts } = this;
-    for (let body = waiting[0]; body !== undefined; body = waiting[0]) {
-      const result = await this.calls.call(operation('POST /api/v1/secret-findings', { body }), {
-        withinMs: REPORT_MS_MAX,
-        isValidBody: ({ isNew }) => typeof isNew === 'boolean',
-        needsRoute: true,
-        signal: this.closing.signal,
-      });
-      if (result.isAway || mayBlameToken(result.status)) {
-        counts.retried += 1;
-        this.retry = this.clock.schedule(() => this.start(), RETRY_MS);
-        break;
-      }
-      waiting.shift();
-      const isStored = result.isOk && result.body.isFull !== true;
-      // An unstored finding is reported again when its secret next appears, in case it fits by
-      // then.
-      if (!isStored) this.known.set(keyOf(body), false);
-      counts[isStored ? 'sent' : 'dropped'] += 1;
+  private noteOutcome(report: FindingReport, isStored: boolean): void {
+    if (isStored) {
+      this.sent += 1;
+      return;
     }
-    this.sending = undefined;
+    this.dropped += 1;
+    // The finding is reported again when its secret next appears, in case it fits by then.
+    this.known.set(keyOf(report), false);
   }
 }
 

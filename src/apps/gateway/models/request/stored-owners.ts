@@ -5,10 +5,11 @@
 import { hash } from 'node:crypto';
 import { operation } from '#client/api/operations.js';
 import { DIGEST_LENGTH, LOOKED_UP_MAX, REPORTED_MAX } from '#client/stored-id-limits.js';
-import { mayBlameToken, type ServerCalls } from '#client/transport/server-calls.js';
+import type { ServerCalls } from '#client/transport/server-calls.js';
 import { RecentMap } from '#runtime/collections/recent-map.js';
 import type { Log } from '#runtime/log/log.js';
-import type { Clock, Timer } from '#runtime/time/clock.js';
+import type { Clock } from '#runtime/time/clock.js';
+import { ReportQueue } from '../../report-queue.js';
 import { canBeOwned, type StoredContext } from './stored-context.js';
 
 /** The IDs that can wait for a server: hours of an outage at a call per second, in about 10 MB. */
@@ -32,15 +33,32 @@ export interface StoredOwnersOptions {
 }
 
 export class StoredOwners {
-  private readonly waiting: { readonly id: string; readonly owner: string }[] = [];
+  private readonly queue: ReportQueue<{ readonly id: string; readonly owner: string }, unknown>;
   /** By owner and ID: true if it is theirs, and false if it has no owner. */
   private readonly usable = new RecentMap<string, boolean>(RESULTS_KEPT);
-  private readonly closing = new AbortController();
-  private sending: Promise<void> | undefined;
-  private retry: Timer | undefined;
   private isDropping = false;
 
-  constructor(private readonly options: StoredOwnersOptions) {}
+  constructor(private readonly options: StoredOwnersOptions) {
+    const { calls, clock, log } = options;
+    this.queue = new ReportQueue(
+      {
+        batchMax: REPORTED_MAX,
+        retryMs: RETRY_MS,
+        send: (items, signal) =>
+          calls.call(operation('POST /api/v1/stored-ids', { body: { items: [...items] } }), {
+            withinMs: REQUEST_MS_MAX,
+            isValidBody: ({ count }) => typeof count === 'number',
+            needsRoute: true,
+            signal,
+          }),
+        settled: (_, result) => {
+          if (result.isOk) return;
+          log.error({ code: result.body.code }, 'The owners of stored IDs are not saved.');
+        },
+      },
+      clock,
+    );
+  }
 
   isOwn(id: string, owner: string): boolean {
     return (
@@ -64,24 +82,18 @@ export class StoredOwners {
 
   /** Sends the IDs that a call has created, without delaying the call. */
   report(ids: readonly string[], owner: string): void {
-    if (this.waiting.length >= WAITING_MAX) {
+    if (this.queue.waiting.length >= WAITING_MAX) {
       if (!this.isDropping) this.options.log.error({}, 'The owners of stored IDs are not saved.');
       this.isDropping = true;
       return;
     }
     this.isDropping = false;
-    for (const id of ids) this.waiting.push({ id: digestOf(id), owner: digestOf(owner) });
-    if (this.retry === undefined) this.start();
+    this.queue.add(ids.map((id) => ({ id: digestOf(id), owner: digestOf(owner) })));
   }
 
   /** Gives the waiting IDs one more attempt. */
-  async close(withinMs: number): Promise<void> {
-    const deadline = this.options.clock.schedule(() => this.closing.abort(), withinMs);
-    this.start();
-    await this.sending;
-    deadline.cancel();
-    this.retry?.cancel();
-    this.closing.abort();
+  close(withinMs: number): Promise<void> {
+    return this.queue.close(withinMs);
   }
 
   private async ask(ids: readonly string[], owner: string): Promise<Lookup | undefined> {
@@ -94,7 +106,7 @@ export class StoredOwners {
         {
           withinMs: REQUEST_MS_MAX,
           isValidBody: ({ owners }) => Array.isArray(owners) && owners.length === batch.length,
-          signal: this.closing.signal,
+          signal: this.queue.closed,
         },
       );
       // A server without this route has recorded no owners.
@@ -107,34 +119,6 @@ export class StoredOwners {
       }
     }
     return undefined;
-  }
-
-  private start(): void {
-    this.retry?.cancel();
-    this.retry = undefined;
-    if (this.closing.signal.aborted || this.waiting.length === 0) return;
-    this.sending ??= this.sendAll();
-  }
-
-  private async sendAll(): Promise<void> {
-    const { calls, clock, log } = this.options;
-    while (this.waiting.length > 0) {
-      const body = { items: this.waiting.slice(0, REPORTED_MAX) };
-      const result = await calls.call(operation('POST /api/v1/stored-ids', { body }), {
-        withinMs: REQUEST_MS_MAX,
-        isValidBody: ({ count }) => typeof count === 'number',
-        needsRoute: true,
-        signal: this.closing.signal,
-      });
-      if (result.isAway || mayBlameToken(result.status)) {
-        this.retry = clock.schedule(() => this.start(), RETRY_MS);
-        break;
-      }
-      if (!result.isOk)
-        log.error({ code: result.body.code }, 'The owners of stored IDs are not saved.');
-      this.waiting.splice(0, body.items.length);
-    }
-    this.sending = undefined;
   }
 }
 
