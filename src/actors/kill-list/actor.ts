@@ -75,7 +75,7 @@ export function killListActor(
       needs: (batch) => ({ documents: batch.flatMap(documentsOf) }),
       committed: (draft) => {
         known.settle(draft.settled);
-        members.markStored(draft.teams);
+        members.markStored(draft.storedTeams);
       },
       broadcast: (state, context, routine) => {
         known.observe(state, context.position.epoch, context.storeTimeMs);

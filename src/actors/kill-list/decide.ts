@@ -71,7 +71,7 @@ function followRenames(draft: KillListDraft): Lifted {
     );
     draft.kill({ ...entry, atMs: draft.timeOfKill(entry) });
   }
-  return draft.at();
+  return draft.position();
 }
 
 /** Stores each kill again whose team has other members now. Gateways then recheck their calls. */
@@ -81,11 +81,11 @@ function followTeams(draft: KillListDraft): Lifted {
     const entry = entries.get(targetKey(stored));
     if (entry === undefined || !isKillActive(entry, unit.nowMs)) continue;
     // An earlier write of this batch may have stored the members already.
-    if (draft.teams.some(({ name }) => name === entry.id)) continue;
+    if (draft.storedTeams.some(({ name }) => name === entry.id)) continue;
     unit.evidence.record(killedEvent(draft, { ...entry, by: SERVER }, entry));
     draft.kill(entry);
   }
-  return draft.at();
+  return draft.position();
 }
 
 /**
@@ -112,7 +112,7 @@ function repeatLost(draft: KillListDraft, kills: readonly KnownKill[]): Lifted {
     }
   }
   draft.settled.push(...kills);
-  return draft.at();
+  return draft.position();
 }
 
 function kill(draft: KillListDraft, input: Kill): Killed {
@@ -127,7 +127,7 @@ function kill(draft: KillListDraft, input: Kill): Killed {
     const fits = draft.entries.get(targetKey(other)) || draft.entries.size < KILL_LIST_ENTRIES_MAX;
     if (fits) killOne(draft, { ...input, ...other });
   }
-  return { ...draft.at(), ...killed };
+  return { ...draft.position(), ...killed };
 }
 
 function wouldShorten({ entries }: KillListDraft, input: Kill): boolean {
@@ -143,7 +143,7 @@ function lift(draft: KillListDraft, input: Lift): Lifted {
   }
   const all = targets.map((one) => liftOne(draft, { ...input, ...one }));
   const lifted = all.some((one) => one.lifted);
-  return { ...draft.at(), lifted, ...(seen !== undefined && { checked: true }) };
+  return { ...draft.position(), lifted, ...(seen !== undefined && { checked: true }) };
 }
 
 /** Whether the target has a kill that was stored after that list. Versions need no clock. */
@@ -208,7 +208,7 @@ function liftOne(draft: KillListDraft, { kind, id, by }: Lift): Lifted {
   if (draft.canFailOver) {
     noteLift(draft.unit, entry ?? { kind, id: storedName(kind, id) });
   }
-  return { ...draft.at(), lifted: entry !== undefined };
+  return { ...draft.position(), lifted: entry !== undefined };
 }
 
 /** Finds a kill stored with an untrimmed ID (by an older release) or as `storedName` spells it. */
@@ -234,5 +234,5 @@ function liftExpired(draft: KillListDraft): Lifted {
     })),
   );
   for (const entry of expired) draft.lift(entry, '');
-  return draft.at();
+  return draft.position();
 }

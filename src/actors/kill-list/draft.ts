@@ -1,10 +1,14 @@
-/** A write batch's uncommitted changes to the kill list. */
+/**
+ * The kill list as one batch of writes sees it: the committed list, with the batch's changes on
+ * top. `kill` and `lift` raise the list's version and append a record to the batch, so that the
+ * batch's next write already sees the change. `decide.ts` decides which changes to make.
+ */
 import type { Members, Team } from '#policy/files/teams-file.js';
-import { Slots } from '#storage/writes/slots.js';
+import type { Slots } from '#storage/writes/slots.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import type { KillEntry, KillTarget, KnownKill, Lifted } from './contract.js';
 import { type KilledMembers, membersOf } from './killed-members.js';
-import { LIFTED_KEPT_MS } from './slots.js';
+import { freeSlotsOf } from './slots.js';
 import { type LeaverKill, leaverKillRecord } from './views/leaver-kills.js';
 import {
   type KillListRecord,
@@ -18,18 +22,22 @@ import {
  */
 export const KILL_LIST_ENTRIES_MAX = 10_000;
 
-/** The list, including the batch's uncommitted changes. */
 export class KillListDraft {
+  /** The active kills, by `targetKey`. */
   readonly entries;
+  /** The version of the list at which each target was last killed, by `targetKey`. */
   readonly entryVersions;
+  /** The last deactivation or reactivation that was applied to each user, by address. */
   readonly leaverKills;
+  /** The list's version. Every kill and every lift raises it by one. */
   version: number;
   /** The kills from before a failover that this batch has repeated, or found no need to repeat. */
   readonly settled: KnownKill[] = [];
-  /** The teams whose members this batch stores. */
-  readonly teams: Team[] = [];
+  /** The killed teams whose members this batch stores with the kill. */
+  readonly storedTeams: Team[] = [];
+  /** The slot (`slots.ts`) of each active kill, by `targetKey`. */
   private readonly slots;
-  private readonly free: Slots;
+  private readonly freeSlots: Slots;
 
   constructor(
     readonly state: LinkedKillList,
@@ -42,12 +50,8 @@ export class KillListDraft {
     this.entryVersions = unit.over(state.entryVersions);
     this.leaverKills = unit.over(state.leavers.applied);
     this.version = state.version;
-    // A slot is the reusable key of a kill's record. `left` has the time at which each was vacated.
-    const { byName, left, next } = state.slots;
-    this.slots = unit.over(byName);
-    const isFree = (slot: number): boolean =>
-      (left.get(slot) ?? unit.nowMs) + LIFTED_KEPT_MS < unit.nowMs;
-    this.free = new Slots(left.keys(), isFree, next);
+    this.slots = unit.over(state.slots.byName);
+    this.freeSlots = freeSlotsOf(state.slots, unit.nowMs);
   }
 
   /**
@@ -59,17 +63,25 @@ export class KillListDraft {
     return Math.max(this.unit.nowMs, this.entries.get(targetKey(target))?.atMs ?? 0);
   }
 
+  /** Adds a kill, or replaces the target's kill, whose slot it then keeps. */
   kill(entry: KillEntry, knownMembers?: Members): void {
     const name = targetKey(entry);
-    const slot = this.entries.get(name) === undefined ? this.free.take() : this.slots.get(name);
-    this.entries.set(name, entry);
-    if (slot !== undefined) this.slots.set(name, slot);
-    const team = this.members.toStore(this.state, entry);
-    if (team !== undefined) this.teams.push(team);
-    const members = team === undefined ? knownMembers : membersOf(team);
     const version = this.version + 1;
+    const isNew = this.entries.get(name) === undefined;
+    const slot = isNew ? this.freeSlots.take() : this.slots.get(name);
+    const members = this.storeMembers(entry) ?? knownMembers;
+    this.entries.set(name, entry);
     this.entryVersions.set(name, version);
+    if (slot !== undefined) this.slots.set(name, slot);
     this.append({ type: 'kill', version, entry, slot, ...(members && { members }) });
+  }
+
+  /** Returns a killed team's members, which are stored with the kill. Other kills have none. */
+  private storeMembers(entry: KillEntry): Members | undefined {
+    const team = this.members.toStore(this.state, entry);
+    if (team === undefined) return undefined;
+    this.storedTeams.push(team);
+    return membersOf(team);
   }
 
   /** Lifts a kill. `by` is '' for an expiry. */
@@ -91,7 +103,7 @@ export class KillListDraft {
   }
 
   /** Returns the list's position after the changes so far. */
-  at(): Lifted {
+  position(): Lifted {
     return { epoch: this.unit.epoch, version: this.version };
   }
 

@@ -41,7 +41,7 @@ export function followLeavers(draft: KillListDraft): Lifted {
     const covered = isBlocked ? block(draft, leaver) : unblock(draft, leaver);
     draft.noteLeaverKill({ address, version, covered });
   }
-  return draft.at();
+  return draft.position();
 }
 
 /** Returns the administrator's temporary kill that the leaver's kill now covers. */

@@ -2,6 +2,7 @@
  * Assigns each kill a slot: the key of its record in the stream. A lift replaces the kill's record,
  * and a later kill reuses the slot, so the stream does not grow with the history of kills.
  */
+import { Slots } from '#storage/writes/slots.js';
 
 /**
  * How long a lifted kill keeps its slot. This exceeds the 7-day maximum lifetime of an approval
@@ -48,4 +49,10 @@ export class KillSlots {
     }
     return isGone ? holder : undefined;
   }
+}
+
+/** The slots for one batch's new kills: those vacated long enough ago, and then unused ones. */
+export function freeSlotsOf({ left, next }: KillSlots, nowMs: number): Slots {
+  const isFree = (slot: number): boolean => (left.get(slot) ?? nowMs) + LIFTED_KEPT_MS < nowMs;
+  return new Slots(left.keys(), isFree, next);
 }

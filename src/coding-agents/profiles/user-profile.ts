@@ -37,6 +37,18 @@ export interface UserProfile {
 /** Enough to tell a few versions apart, and too short to be masked as a secret. */
 const DIGEST_LENGTH = 12;
 
+const BASE_LAYER = 'base';
+
+function teamLayer(team: string): string {
+  return `team ${team}`;
+}
+
+/** A version's settings, by the layers' names as a merged entry lists them in `from`. */
+export function settingsByLayer({ base, teams }: ProfileVersion): Map<string, ClientSettings> {
+  const ofTeams = [...teams].map(([team, settings]) => [teamLayer(team), settings] as const);
+  return new Map([[BASE_LAYER, base], ...ofTeams]);
+}
+
 export function layersOf(
   version: ProfileVersion,
   client: ProfileAgent,
@@ -47,9 +59,9 @@ export function layersOf(
     const all = entriesOf(client, version.teams.get(team)?.[client]).entries;
     const isGranted = !unconfirmed.includes(team);
     const own = all.filter(({ rule, value }) => isGranted || rule.isSafe(value));
-    return { name: `team ${team}`, entries: own };
+    return { name: teamLayer(team), entries: own };
   });
-  return [{ name: 'base', entries, isDefault: true }, ...ofTeams];
+  return [{ name: BASE_LAYER, entries, isDefault: true }, ...ofTeams];
 }
 
 export function userProfile(version: ProfileVersion, membership: Membership): UserProfile {

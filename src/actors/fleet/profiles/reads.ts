@@ -12,7 +12,8 @@ import { postureFile } from '../settings.js';
 import type { FleetState } from '../state.js';
 import { summarizeProfiles, trialReports } from './adoption.js';
 import type { PROFILE_CALLS } from './contract.js';
-import { membershipOf, offerFor, type ProfileSnapshot, profilesOfUser } from './offers.js';
+import { profilesOfUser } from './explain.js';
+import { membershipOf, offerFor, type ProfileSnapshot } from './offers.js';
 import { profilesFile } from './settings.js';
 
 export function profileReads(

@@ -34,6 +34,12 @@ export interface Run {
   readonly events: ReadRecord[];
 }
 
+/** The part of a run up to `toSeq`. */
+export interface Piece {
+  readonly run: Run;
+  readonly toSeq: number;
+}
+
 export interface ReadSource {
   readonly source: LogSource;
   readonly runs: readonly Run[];
@@ -50,6 +56,20 @@ export function fingerprintOf(hash: string): number {
 /** Returns the fingerprint of a record in the run, or of the one just before its first. */
 export function fingerprintAt({ first, fingerprints }: Run, seq: number): number | undefined {
   return seq === first.seq - 1 ? fingerprintOf(first.prevHash) : fingerprints[seq - first.seq];
+}
+
+/** Finds a run that has this record, and returns its part up to there. */
+export function pieceEndingAt(runs: readonly Run[], seq: number, hash: string): Piece | undefined {
+  const fingerprint = fingerprintOf(hash);
+  const run = runs.find(({ first, fingerprints }) => fingerprints[seq - first.seq] === fingerprint);
+  return run && { run, toSeq: seq };
+}
+
+/** Returns the events after a record, oldest first. `pieces` are newest first. */
+export function eventsIn(pieces: readonly Piece[], afterSeq: number): ReadRecord[] {
+  return pieces
+    .toReversed()
+    .flatMap(({ run, toSeq }) => run.events.filter(({ seq }) => seq > afterSeq && seq <= toSeq));
 }
 
 export function timeOf({ fields }: { readonly fields: Fields }): string {

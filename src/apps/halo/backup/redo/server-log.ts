@@ -1,6 +1,6 @@
 /**
  * Reads a running server's audit log through the API, so that `halo audit redo` can compare it with
- * the lost history. It implements `KeptLog` of `branches.ts`.
+ * the lost history. It implements `KeptLog` of `kept-log.ts`.
  *
  * The "kept" log is the one that the restored server has. Its old records move to archives at any
  * time, after which the API no longer returns them. The whole read then starts again.
@@ -8,8 +8,8 @@
 import type { AuditSource, Fields } from '#actors/audit-chain/cli/source.js';
 import { KIND_GENESIS, KIND_KEY_ROTATED } from '#audit/format/format.js';
 import { ApiError } from '#command-line/api/api.js';
-import type { KeptLog, KeptRecord } from './branches.js';
 import { enteredEpoch, isRelevant, keyIdAfter, textAt } from './changes.js';
+import type { KeptLog, KeptRecord } from './kept-log.js';
 import { timeOf } from './runs.js';
 
 /**
