@@ -8,6 +8,7 @@
 # In a step that calls `run_tests`, SHARD=2/3 runs a part of the files, and FOLDERS='storage/ policy/'
 # runs those whose paths contain one of these words. TOOLS_DIR keeps the installed programs for the
 # next run. RESUME_DIR records the files that pass, and the next run of the same sources skips them.
+# A run ends with its ten costliest test files, and the time of each step.
 # The last line is "N passed, N failed", which counts tests and steps.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -24,7 +25,7 @@ trap 'exit 130' INT
 chmod 755 "$scratch_tools"
 tools=$(realpath -m "${TOOLS_DIR:-$scratch_tools}")
 mkdir -p "$tools/bin"
-touch "$logs/failures"
+touch "$logs/failures" "$logs/costs"
 PATH="$tools/bin:$PATH:/usr/sbin"
 export logs tools
 
@@ -78,6 +79,8 @@ run_step() {
     trap 'kill "$(<"$logs/pid")"; cat' INT
     tee "$logs/last"
   } || status=$?
+  awk -v step="$name" '/^(ok|FAILED) +[0-9]+ +[0-9.]+ +[0-9.]+ +[^ ]+\.test\.js$/ {
+    printf "%8s%8s  %s (%s)\n", $3, $4, $5, step }' "$logs/last" >>"$logs/costs"
   if [ -n "${runs_tests[$name]:-}" ] && ! count_tests && [ "$status" -eq 0 ]; then
     echo 'The test runner counted no test.'
     status=1
@@ -98,6 +101,11 @@ repeat_failures() {
   awk '/^To repeat: / || NR <= 300 { print substr($0, 1, 1000) }' "$logs/failures"
 }
 
+list_costliest_files() {
+  printf '\n== the costliest files\n%8s%8s  %s\n' 'CPU s' 'wall s' file
+  LC_ALL=C sort --reverse --numeric-sort "$logs/costs" | sed -n 1,10p
+}
+
 run_steps() {
   local name
   if [ "${1:-}" = --list ]; then
@@ -111,15 +119,18 @@ run_steps() {
     exit 2
   done
   for name in "$@"; do run_step "$name"; done
+  [ ! -s "$logs/costs" ] || list_costliest_files
   [ ! -s "$logs/failures" ] || repeat_failures
-  printf '%s\n' '' "${outcomes[@]}" "$passed passed, $failed failed"
+  printf '%s\n' '' "${outcomes[@]}" "in all: $SECONDS s" "$passed passed, $failed failed"
   [ "$failed" -eq 0 ]
 }
 
-# build [--all]: installs the packages if they are missing, and builds what has changed.
+# build [--all]: installs the packages if they are missing, and builds what has changed, once per run.
 build() {
+  [ ! -e "$logs/built${1:-}" ] || return 0
   [ -d node_modules ] || npm ci
   npm run --silent build -- "$@"
+  touch "$logs/built" "$logs/built${1:-}"
 }
 
 has_no_install_warnings() {
@@ -154,9 +165,16 @@ run_tests() {
   node dist/test/run.js "$@" --shard="${SHARD:-1/1}" ${RESUME_DIR:+"--resume=$RESUME_DIR"} "${folders[@]}"
 }
 
+# Installing mostly uses the network and one core, so the build runs meanwhile.
+prepare_system_tests() {
+  build --all &
+  local building=$!
+  install_system_test_programs
+  wait "$building"
+}
+
 # system_tests ARGUMENT…: the test runner, with the programs of the system tests.
 system_tests() {
-  install_system_test_programs
-  build --all
+  prepare_system_tests
   run_tests "$@"
 }

@@ -13,10 +13,11 @@ import { fileURLToPath } from 'node:url';
 import { SHARED_PORT, startCluster } from './fixtures/postgres/database.js';
 import { killLeftoverProcesses, markProcesses, removeTestDirectories } from './runner/cleanup.js';
 import { checkFront } from './runner/expected-front.js';
-import { type Job, planJobs, processesOf } from './runner/jobs.js';
+import { planJobs, processesOf } from './runner/jobs.js';
 import { type RunJob, readConditions, resuming } from './runner/passed-jobs.js';
 import { plainReport, tapReport } from './runner/report.js';
 import { countFinishedFiles, hasPassed, type JobResult, runJob } from './runner/run-job.js';
+import { runJobs } from './runner/schedule.js';
 import { isBasic, listTestFiles, readSelection, suiteOf } from './runner/selection.js';
 
 const folder = fileURLToPath(new URL('./', import.meta.url));
@@ -72,6 +73,7 @@ const options = {
   // Source maps cost a third of a second per process, so they are enabled only when files are
   // selected by name.
   hasSourceMaps: selection.words.length > 0,
+  hasTimedJobs: jobs.some(({ lane }) => lane === 'timed'),
 };
 const report = selection.isTap ? tapReport : plainReport;
 const results: JobResult[] = [];
@@ -107,24 +109,16 @@ process.on('exit', finish);
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
   process.once(signal, () => process.exit(128 + constants.signals[signal]));
 
-async function runAll(selected: readonly Job[], concurrency: number): Promise<void> {
-  const queue = selected.values();
-  const work = async (): Promise<void> => {
-    for (const job of queue) {
-      const result = await run(job);
-      results.push(result);
-      process.stdout.write(report.job(result, results.length));
-      reportedFiles = countFinishedFiles(options);
-      progressTimer.refresh();
-    }
-  };
-  await Promise.all(Array.from({ length: concurrency }, work));
-}
-
 process.stdout.write(report.start(jobs));
-const alone = jobs.filter((job) => job.isAlone);
-const concurrent = jobs.filter((job) => !job.isAlone);
-await runAll(concurrent, processesOf(selection));
-await runAll(alone, 1);
+await runJobs(jobs, {
+  processes: processesOf(selection),
+  run: async (job) => {
+    const result = await run(job);
+    results.push(result);
+    process.stdout.write(report.job(result, results.length));
+    reportedFiles = countFinishedFiles(options);
+    progressTimer.refresh();
+  },
+});
 await shared?.stop();
 finish();

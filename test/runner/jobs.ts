@@ -2,7 +2,7 @@
 import { MORE_ROUNDS } from './more-rounds.js';
 import { isBasic, listTestFiles, type Selection, suiteOf } from './selection.js';
 import { ALWAYS_QUICK, SLOW } from './slow-files.js';
-import { ALONE, OWN_PROCESS, SLOWEST } from './special-files.js';
+import { ALONE, OWN_PROCESS, SLOWEST, TIMED } from './special-files.js';
 
 /** About a minute of CPU time, which pays for loading and compiling the modules once. */
 const FILES_PER_PROCESS_MAX = { slow: 10, quick: 60 };
@@ -14,12 +14,13 @@ export interface Job {
   readonly title: string;
   readonly files: readonly string[];
   readonly variables: Readonly<Record<string, string>>;
-  readonly isAlone: boolean;
+  /** How it shares the machine: see `TIMED` and `ALONE`. */
+  readonly lane: 'shared' | 'timed' | 'alone';
 }
 
 /**
- * CI has two cores, and a test file spends half its time waiting on leases, processes or disk.
- * A system test runs several servers, so three fill the cores, and a fourth would only starve them.
+ * How many processes always run at once. CI has two cores, and a test file spends half its time
+ * waiting on leases, processes or disk. A system test runs several servers, so it needs more CPU.
  */
 export function processesOf({ suites }: Selection): number {
   return suites.includes('system') ? 3 : 4;
@@ -28,7 +29,7 @@ export function processesOf({ suites }: Selection): number {
 export function planJobs(selection: Selection): Job[] {
   const all = listTestFiles();
   // A renamed file must not silently drop out of these lists.
-  const listed = [...SLOWEST, ...OWN_PROCESS, ...ALONE, ...SLOW, ...ALWAYS_QUICK];
+  const listed = [...SLOWEST, ...OWN_PROCESS, ...TIMED, ...ALONE, ...SLOW, ...ALWAYS_QUICK];
   const missing = listed.filter((name) => !all.includes(name));
   if (missing.length > 0) throw new Error(`A list in test/runner names missing files: ${missing}`);
   const names = all.filter((name) => isSelected(name, selection));
@@ -50,7 +51,7 @@ function longVariablesOf(name: string): Job['variables'] {
 }
 
 function jobsOf(names: readonly string[], selection: Selection): Job[] {
-  const separate = [...SLOWEST, ...OWN_PROCESS, ...ALONE];
+  const separate = [...SLOWEST, ...OWN_PROCESS, ...TIMED, ...ALONE];
   const isLong = (name: string) => selection.suites.includes('long') || suiteOf(name) === 'long';
   const isSeparate = (name: string) => isLong(name) || !isBasic(name) || separate.includes(name);
   const jobs = names
@@ -76,11 +77,16 @@ function groupsOf(names: readonly string[], sizeMax: number, processes: number):
 
 function jobOf(files: readonly string[], variables: Job['variables'] = {}): Job {
   const title = files.length === 1 ? `${files[0]}` : `${files[0]} to ${files.at(-1)}`;
-  return { title, files, variables, isAlone: files.some((name) => ALONE.includes(name)) };
+  return { title, files, variables, lane: laneOf(files) };
 }
 
-function rankOf({ files, isAlone }: Job): number {
-  if (isAlone) return 3;
+function laneOf(files: readonly string[]): Job['lane'] {
+  if (files.some((name) => ALONE.includes(name))) return 'alone';
+  return files.some((name) => TIMED.includes(name)) ? 'timed' : 'shared';
+}
+
+function rankOf({ files, lane }: Job): number {
+  if (lane !== 'shared') return 3;
   if (files.some((name) => SLOWEST.includes(name))) return 0;
   return files.length > 1 ? 1 : 2;
 }

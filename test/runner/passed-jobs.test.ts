@@ -7,7 +7,7 @@ import type { Job } from './jobs.js';
 import { type Conditions, type RunJob, readConditions, resuming } from './passed-jobs.js';
 import { plainReport } from './report.js';
 
-const JOB: Job = { title: 'a job', files: ['a.test.js'], variables: {}, isAlone: false };
+const JOB: Job = { title: 'a job', files: ['a.test.js'], variables: {}, lane: 'shared' };
 const CONDITIONS: Conditions = { tree: 'a tree', node: 'v24.0.0', front: 'native', variables: [] };
 
 /** Stands in for a process whose tests pass, and which then exits with this code. */

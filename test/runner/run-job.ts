@@ -9,6 +9,7 @@ import {
   readFileSync,
   writeFileSync,
 } from 'node:fs';
+import { setPriority } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { COVERAGE_VARIABLES } from './coverage/variables.js';
@@ -20,6 +21,8 @@ const PROGRAM = fileURLToPath(new URL('./run-files.js', import.meta.url));
 const CODE_CACHE = fileURLToPath(new URL('../code-cache', import.meta.url));
 /** On SIGALRM, tap lists the open handles and exits within 10 s, unless its thread is blocked. */
 const KILL_AFTER_TIMEOUT_MS = 20_000;
+/** A job with this niceness gets a third as much CPU time as a timed job, if both want it. */
+const NICENESS_BESIDE_TIMED = 5;
 
 export interface JobOptions {
   /** A directory for the output. */
@@ -27,6 +30,8 @@ export interface JobOptions {
   /** 0 means no limit. */
   readonly timeoutSeconds: number;
   readonly hasSourceMaps: boolean;
+  /** Whether a timed job may run beside the shared ones, which then yield to it. */
+  readonly hasTimedJobs?: boolean;
 }
 
 export interface JobResult {
@@ -67,6 +72,7 @@ export async function runJob(job: Job, options: JobOptions): Promise<JobResult> 
     killSignal: 'SIGALRM',
   });
   for (const descriptor of outputs) closeSync(descriptor);
+  if (options.hasTimedJobs && job.lane === 'shared') lowerPriority(child.pid!);
   const kill = () => child.kill('SIGKILL');
   const killTimer = timeoutMs > 0 ? setTimeout(kill, timeoutMs + KILL_AFTER_TIMEOUT_MS) : undefined;
   const [code, signal] = await once(child, 'exit');
@@ -80,6 +86,16 @@ export async function runJob(job: Job, options: JobOptions): Promise<JobResult> 
     referenceSeconds: measureReferenceSeconds(),
     isResumed: false,
   };
+}
+
+/** The programs that the process starts inherit this. Linux also has a priority for each session. */
+function lowerPriority(pid: number): void {
+  try {
+    setPriority(pid, NICENESS_BESIDE_TIMED);
+    writeFileSync(`/proc/${pid}/autogroup`, String(NICENESS_BESIDE_TIMED));
+  } catch {
+    // The whole run already has a lower priority, or this system does not schedule by session.
+  }
 }
 
 /** The number of files that have finished, including those whose process is still running. */

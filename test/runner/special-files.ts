@@ -37,8 +37,11 @@ export const OWN_PROCESS = [
   'storage/postgres-listener-memory',
 ].map((name) => `${name}.test.js`);
 
-/** These assert on real time or load-test servers with default timeouts. They run last, alone. */
-export const ALONE = [
+/**
+ * These assert on real time, and mostly wait. They run one at a time, and the files beside them get
+ * a lower priority.
+ */
+export const TIMED = [
   'actors/audit-export/hanging-sink',
   'actors/gateways/hints',
   'actors/gateways/push/listener',
@@ -48,11 +51,8 @@ export const ALONE = [
   'coding-agents/hook-contract/hook-contract',
   'deploy/proxy-nginx-limiter',
   'deploy/proxy-nginx-servers',
-  'faults/slow-database',
   'policy/watch',
-  'apps/server/burst',
   'apps/server/database-faults',
-  'apps/server/database-load',
   'apps/server/evidence-stop',
   'apps/server/half-open',
   'apps/server/round-trips',
@@ -62,21 +62,23 @@ export const ALONE = [
   'apps/shadow/shutdown',
   'storage/postgres-stopped-client',
   'storage/postgres-timing',
-]
-  .map((name) => `${name}.system.test.js`)
-  .concat(
-    [
-      'actors/releases/servers',
-      'load/open-loop',
-      'load/run',
-      'load/profiles-run',
-      'load/profiles-scale',
-      'load/profiles-calls',
-      'apps/server/burst',
-      'apps/gateway/denials',
-      'faults/bad-replica',
-      'faults/distant-database',
-      'faults/one-address',
-      'faults/short-run',
-    ].map((name) => `${name}.long.test.js`),
-  );
+].map((name) => `${name}.system.test.js`);
+
+/** These load-test servers with default timeouts, which takes every core. They run last, alone. */
+export const ALONE = [
+  'apps/server/burst.system',
+  'apps/server/database-load.system',
+  'faults/slow-database.system',
+  'actors/releases/servers.long',
+  'load/open-loop.long',
+  'load/run.long',
+  'load/profiles-run.long',
+  'load/profiles-scale.long',
+  'load/profiles-calls.long',
+  'apps/server/burst.long',
+  'apps/gateway/denials.long',
+  'faults/bad-replica.long',
+  'faults/distant-database.long',
+  'faults/one-address.long',
+  'faults/short-run.long',
+].map((name) => `${name}.test.js`);
