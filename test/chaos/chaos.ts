@@ -1,6 +1,3 @@
-/** Runs rounds of scenarios under load, and checks the guarantees. */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -9,6 +6,7 @@ import { Clients } from '../faults/clients.js';
 import { DeviceOracle } from '../faults/device-oracle.js';
 import { KillListOracle } from '../faults/kill-list-oracle.js';
 import { type Oracle, type OracleGuarantee, World } from '../faults/oracle.js';
+import { Child } from '../fixtures/programs/child.js';
 import { Dice } from '../simulation/dice.js';
 import { checkService, checkWithin, type ScenarioRun } from './checks.js';
 import { deposedDeliveries } from './deposed-leader.js';
@@ -191,16 +189,10 @@ async function verifyAuditLog({ site }: Stage, findings: Findings): Promise<void
   const file = join(installation.directory, 'verify.url');
   writeFileSync(file, database.url, { mode: 0o600 });
   const options = ['--database-url-file', file, '--database-insecure-tls', '--json'];
-  const child = spawn(process.execPath, [VERIFY, ...options]);
-  let output = '';
-  for (const stream of [child.stdout, child.stderr]) {
-    stream.on('data', (chunk: Buffer) => {
-      output += chunk.toString();
-    });
-  }
-  const [exitCode] = await once(child, 'close');
+  const child = new Child(process.execPath, [VERIFY, ...options]);
+  const { code } = await child.ended();
   const fault =
-    exitCode === 0 ? undefined : `halo-verify exited with code ${exitCode}: ${output.trim()}`;
+    code === 0 ? undefined : `halo-verify exited with code ${code}: ${child.output.trim()}`;
   findings.tested('the audit log verifies', 'at the end', fault);
 }
 

@@ -1,7 +1,7 @@
 /** Deliberate clock skew on a replica. */
-import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
+import { runSync } from '../fixtures/programs/child.js';
 
 const PROGRAM = fileURLToPath(new URL('../../src/cli/halo-server.js', import.meta.url));
 
@@ -13,8 +13,8 @@ t.test('a server rejects a clock offset that lacks the flag or is not a number',
   ]) {
     const env = { PATH: process.env['PATH'], ...environment };
     const args = [PROGRAM, 'serve', '--dev', '--data-dir', t.testdir()];
-    const { status, stderr } = spawnSync(process.execPath, args, { env, timeout: 20_000 });
-    t.equal(status, 2);
-    t.match(stderr.toString(), /whole number of milliseconds, together with HALO_TEST_CLOCK=true/);
+    const { code, err } = runSync(process.execPath, args, { env, timeout: 20_000 });
+    t.equal(code, 2);
+    t.match(err, /whole number of milliseconds, together with HALO_TEST_CLOCK=true/);
   }
 });

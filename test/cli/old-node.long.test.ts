@@ -1,5 +1,4 @@
 /** On a real old Node, each program names the version that it needs, and a hook blocks. */
-import { execFileSync, spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import t from 'tap';
@@ -13,6 +12,7 @@ import {
   scratchRoot,
 } from '../apps/halod/fixtures/other-node.js';
 import { requireInstalled } from '../fixtures/installed.js';
+import { mustRunSync, runSync } from '../fixtures/programs/child.js';
 import { programPath } from '../fixtures/programs/new-setup.js';
 
 const NODES = process.env['OLD_NODE_PROGRAMS']?.split(delimiter) ?? [];
@@ -21,40 +21,38 @@ const ADVICE = 'If it is installed, put it first on the PATH, and run halod setu
 
 /** What a hook does after any other failure. */
 function blocked(agent: CodingAgent, text: string) {
-  const ended = { status: 0, stdout: '', stderr: '' };
-  const printer = (name: 'stdout' | 'stderr') => (part: string) => {
+  const ended = { code: 0, out: '', err: '' };
+  const printer = (name: 'out' | 'err') => (part: string) => {
     ended[name] += part;
   };
-  const console = { environment: {}, out: printer('stdout'), err: printer('stderr') };
-  ended.status = block(agent, { text, forUser: text }, console, process.platform);
+  const console = { environment: {}, out: printer('out'), err: printer('err') };
+  ended.code = block(agent, { text, forUser: text }, console, process.platform);
   return ended;
 }
 
 requireInstalled(t, 'An old Node', NODES.length > 0);
 for (const node of NODES) {
-  const version = execFileSync(node, ['-p', 'process.versions.node'], { encoding: 'utf8' }).trim();
+  const version = mustRunSync(node, ['-p', 'process.versions.node']).trim();
   const message = oldNodeMessage(version);
   const forHalod = `halod: ${message} ${ADVICE}`;
   const run = (...args: string[]) => {
-    const options = { env: { NODE_NO_WARNINGS: '1', PATH: '/nowhere' }, encoding: 'utf8' } as const;
-    const { status, stdout, stderr } = spawnSync(node, args, options);
-    return { status, stdout, stderr };
+    const options = { env: { NODE_NO_WARNINGS: '1', PATH: '/nowhere' } };
+    return runSync(node, args, options);
   };
 
   t.test(`on Node ${version}, each program fails with the version that it needs`, async (t) => {
     for (const name of Object.keys(bin).filter((one) => one !== 'halod')) {
-      const expected = { status: 1, stdout: '', stderr: `${name}: ${message}\n` };
+      const expected = { code: 1, out: '', err: `${name}: ${message}\n` };
       t.strictSame(run(programPath(name), '--help'), expected, name);
     }
   });
 
   t.test(`on Node ${version}, npm ci fails with the version that it needs`, async (t) => {
     const env = { NODE_NO_WARNINGS: '1', PATH: dirname(node) };
-    const { status, stderr } = spawnSync('/bin/sh', ['-c', scripts.prepare], {
+    const { code, err } = runSync('/bin/sh', ['-c', scripts.prepare], {
       env,
-      encoding: 'utf8',
     });
-    t.strictSame({ status, stderr }, { status: 1, stderr: `${message}\n` });
+    t.strictSame({ code, err }, { code: 1, err: `${message}\n` });
   });
 
   t.test(`on Node ${version}, a downloaded hook blocks its call`, async (t) => {
@@ -65,17 +63,16 @@ for (const node of NODES) {
     }
     const reordered = run(downloaded, 'hook', '--wait', '1s', 'copilot');
     t.strictSame(reordered, blocked('copilot', forHalod), 'with options first');
-    t.equal(run(downloaded, 'hook', 'misspelled').status, 2);
+    t.equal(run(downloaded, 'hook', 'misspelled').code, 2);
   });
 
   t.test(`on Node ${version}, halod runs again on a supported Node`, async (t) => {
     const root = scratchRoot(t);
     // In the package, the program is an ES module.
     const programs = ['halod.cjs', 'halod.mjs'].map((one) => confinedHalod(join(root, one), root));
-    const failed = { status: 1, stdout: '', stderr: `${forHalod}\n` };
+    const failed = { code: 1, out: '', err: `${forHalod}\n` };
     for (const program of programs) t.strictSame(run(program, '--help'), failed, program);
     otherNode(join(root, 'usr/local/lib/halod/node'), CURRENT);
-    for (const program of programs)
-      t.match(run(program, '--help').stdout, /^Usage: halod/, program);
+    for (const program of programs) t.match(run(program, '--help').out, /^Usage: halod/, program);
   });
 }

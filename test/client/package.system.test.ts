@@ -1,13 +1,12 @@
 /** `halos/gateway` as a dependency of another project: its types and bundling. */
-import { execFile } from 'node:child_process';
 import { mkdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 import { build, type Format } from 'esbuild';
 import t, { type Test } from 'tap';
 import { ModuleKind, ModuleResolutionKind } from 'typescript-native/sync';
 import { compile, compiler, errorsOf } from '../fixtures/compiler.js';
+import { mustRun } from '../fixtures/programs/child.js';
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
 const MODULES = join(ROOT, 'node_modules');
@@ -17,7 +16,6 @@ const version: number = list.version;
 list.close();
 console.log('version', version);
 `;
-const run = promisify(execFile);
 
 function project(t: Test): string {
   const folder = t.testdir({ 'gateway.ts': PROGRAM, 'package.json': '{"type":"module"}' });
@@ -60,6 +58,6 @@ t.test('it runs bundled as CommonJS and as an ES module', async (t) => {
     const entryPoints = [join(cwd, 'gateway.ts')];
     const platform = 'node';
     await build({ entryPoints, outfile, bundle: true, platform, format, external: [...external] });
-    t.equal((await run(process.execPath, [outfile])).stdout, 'version -1\n', format);
+    t.equal(await mustRun(process.execPath, [outfile]), 'version -1\n', format);
   }
 });

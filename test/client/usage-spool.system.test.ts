@@ -1,9 +1,5 @@
-/** The spool preserves reported usage however a gateway exits. */
-import { spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import t, { type Test } from 'tap';
 import { BudgetClient, type BudgetsOptions } from '#client/budgets/budget-client.js';
@@ -12,6 +8,7 @@ import { seededRandom, systemRandom } from '#runtime/random.js';
 import type { FastClock } from '../fixtures/fast-clock.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
 import { type ScriptedBudgets, startScriptedBudgets } from '../fixtures/mocks/budgets.js';
+import { run, start, succeeds } from '../fixtures/programs/child.js';
 import { until } from '../fixtures/replicas/toy-actor.js';
 import { steppedClock } from './fixtures/stepped-clock.js';
 
@@ -200,8 +197,7 @@ t.test('a gateway on a full disk continues in memory and reports that once', asy
   // With a file size limit, a write is first short and then fails.
   const limited = `trap '' XFSZ; ulimit -f 2; exec "$@"`;
   const args = [process.execPath, GATEWAY, server.url, folder, 'secret', '1', '300'];
-  const gateway = spawn('sh', ['-c', limited, 'sh', ...args]);
-  const [out, err] = await Promise.all([text(gateway.stdout), text(gateway.stderr)]);
+  const { out, err } = await run('sh', ['-c', limited, 'sh', ...args]);
   t.match(out, /\n300\n[\s\S]*closed with 0\n$/);
   t.equal(out.match(/"unsaved","reason":"EFBIG"/g)?.length, 1, err);
   t.equal(server.used(), 300);
@@ -209,15 +205,14 @@ t.test('a gateway on a full disk continues in memory and reports that once', asy
 });
 
 /** Runs the gateway on a private tmpfs with these mount options. */
-function onDisk(mountOptions: string, folder: string, url: string): Promise<string> {
+async function onDisk(mountOptions: string, folder: string, url: string): Promise<string> {
   const script = `mount -t tmpfs -o ${mountOptions} none "$1" && shift && exec "$@"`;
   const gateway = [process.execPath, GATEWAY, url, folder, 'secret', '1', '300'];
   const args = ['-Urm', 'sh', '-c', script, 'sh', folder, ...gateway];
-  return text(spawn('unshare', args, { stdio: ['ignore', 'pipe', 'ignore'] }).stdout);
+  return (await run('unshare', args)).out;
 }
 
-const canMount =
-  spawnSync('unshare', ['-Urm', 'mount', '-t', 'tmpfs', 'none', '/mnt']).status === 0;
+const canMount = succeeds('unshare', ['-Urm', 'mount', '-t', 'tmpfs', 'none', '/mnt']);
 const skip = canMount ? false : 'this user may not mount anything, even for itself';
 
 t.test('a disk that is full at the start, or later, stops no gateway', { skip }, async (t) => {
@@ -238,8 +233,7 @@ t.test('a gateway that only reports exits without close, and its usage is kept',
     const use = { budget: 'spend', subject: 'ann', amount: 1 };\n`;
   const runs = async (...lines: string[]): Promise<string> => {
     const script = begin + lines.join('\n');
-    const child = spawn(process.execPath, ['--input-type=module', '-e', script]);
-    const [out, [code]] = await Promise.all([text(child.stdout), once(child, 'exit')]);
+    const { code, out } = await run(process.execPath, ['--input-type=module', '-e', script]);
     return `${code} ${out.trim()}`;
   };
   // After the start-up I/O, during which a stall would make the batch due.
@@ -256,8 +250,8 @@ t.test('a gateway that only reports exits without close, and its usage is kept',
     if (cluster.isPrimary) cluster.fork({ NODE_OPTIONS: '' });
     else { budgets.report([use]); await budgets.close(); process.disconnect(); }`;
   writeFileSync(join(folder, 'cluster.mjs'), `${begin}${primary}`);
-  const cluster = spawn(process.execPath, [join(folder, 'cluster.mjs')], { stdio: 'inherit' });
-  t.strictSame(await once(cluster, 'exit'), [0, null]);
+  const { code, err } = await run(process.execPath, [join(folder, 'cluster.mjs')]);
+  t.equal(code, 0, err);
   t.equal(server.used(), 3, 'a cluster worker has its own spool');
 });
 
@@ -273,18 +267,12 @@ t.test('a gateway that is killed repeatedly loses nothing and counts once', asyn
   let printedCount = 0;
   for (let round = 0; round < 4; round += 1) {
     const args = [GATEWAY, server.url, folder, 'secret', String(printedCount + 1), '1000000'];
-    const gateway = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] });
-    const ended = once(gateway, 'close');
-    let out = '';
-    gateway.stdout.on('data', (chunk: Buffer) => {
-      out += chunk.toString();
-    });
+    const gateway = start(t, process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] });
     const enough = server.requests.length + 1 + Math.floor(random.fraction() * 2);
-    await until(() => out.split('\n').length > 130 && server.requests.length >= enough);
-    gateway.kill('SIGKILL');
-    await ended;
-    t.notMatch(out, /\{/, 'no event');
-    printedCount = Number(out.trimEnd().split('\n').at(-1));
+    await until(() => gateway.out.split('\n').length > 130 && server.requests.length >= enough);
+    await gateway.stop('SIGKILL');
+    t.notMatch(gateway.out, /\{/, 'no event');
+    printedCount = Number(gateway.out.trimEnd().split('\n').at(-1));
   }
   const { budgets } = open(t, server.url, folder);
   await until(() => server.used() >= printedCount && filesIn(folder).length === 0);

@@ -1,5 +1,4 @@
 /** The options for a proxy and a private CA, and their files as people save them. */
-import { execFileSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -12,6 +11,7 @@ import { newAuthority } from '../fixtures/http/certificate.js';
 import { CompanyNetwork, PROXY_KEY } from '../fixtures/http/company-network.js';
 import { matches, rejectsWith, throwsWith } from '../fixtures/match.js';
 import { WebhookReceiver } from '../fixtures/mocks/webhook-receiver.js';
+import { mustRunSync } from '../fixtures/programs/child.js';
 
 const { certificate: pem, key: privateKey } = newAuthority('First');
 const second = newAuthority('Second').certificate;
@@ -59,10 +59,9 @@ t.test('a private CA adds to the public roots and to NODE_EXTRA_CA_CERTS', async
   const script = `import { trustedCertificates } from '${module}';
     console.log(JSON.stringify(trustedCertificates(${JSON.stringify(ca)})));`;
   for (const flags of [[], ['--use-openssl-ca']]) {
-    const output = execFileSync(process.execPath, [...flags, '--input-type=module'], {
+    const output = mustRunSync(process.execPath, [...flags, '--input-type=module'], {
       env: { NODE_EXTRA_CA_CERTS: join(folder, 'extra') },
       input: script,
-      encoding: 'utf8',
     });
     const trusted = new Set((JSON.parse(output) as string[]).map((one) => one.trim()));
     t.strictSame(

@@ -1,9 +1,3 @@
-/**
- * The commands, variables and addresses of `compose.yaml`, without Docker: each container is a
- * process in a network namespace of its own, on a bridge in this test's namespace.
- */
-import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
@@ -12,13 +6,14 @@ import { WITHIN_MS } from '../fixtures/gateway/site.js';
 import { selfSigned } from '../fixtures/http/certificate.js';
 import { call } from '../fixtures/http/http-client.js';
 import { containing, matches } from '../fixtures/match.js';
+import { Child, mustRunSync } from '../fixtures/programs/child.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
 import { NewSetup, programPath } from '../fixtures/programs/new-setup.js';
 
 const DOMAIN = 'halo.example.com';
 
 function ip(words: string): void {
-  execFileSync('ip', words.split(' '));
+  mustRunSync('ip', words.split(' '));
 }
 
 if (!isIsolated()) {
@@ -26,8 +21,8 @@ if (!isIsolated()) {
 } else {
   const setup = await NewSetup.init(t, ['anthropic'], '--domain', DOMAIN);
   const cwd = join(setup.home, 'halos');
-  const config = execFileSync('docker-compose', ['config', '--format', 'json'], { cwd });
-  const { services, networks } = JSON.parse(config.toString());
+  const config = mustRunSync('docker-compose', ['config', '--format', 'json'], { cwd });
+  const { services, networks } = JSON.parse(config);
   const [base, bits] = networks.halos.ipam.config[0].subnet.split('/');
   const host = base.replace(/0$/, '1');
   const addressOf = (name: string): string => services[name].networks.halos.ipv4_address;
@@ -47,26 +42,22 @@ if (!isIsolated()) {
       ip address add ${address}/${bits} dev eth0
       ip link set eth0 address 02:00:00:00:00:0${address.at(-1)} up; exec "$@"`;
     const env = { ...setup.environment, ...services[name].environment };
-    const child = spawn('unshare', ['--net', 'sh', '-ec', script, 'sh', ...command], { cwd, env });
-    const kill = () => void child.kill('SIGKILL');
-    t.teardown(kill);
-    // A failure outside a test skips the teardown.
-    process.once('exit', kill);
-    await once(child.stdout, 'data');
+    const child = new Child('unshare', ['--net', 'sh', '-ec', script, 'sh', ...command], {
+      cwd,
+      env,
+    });
+    t.teardown(() => child.stop('SIGKILL'));
+    await child.printed(/waiting\n/);
     ip(`link add v${child.pid} master bridge0 up type veth peer name eth0 netns ${child.pid}`);
-    const logged = log.length;
     for (const stream of [child.stdout, child.stderr]) {
       stream.on('data', (text) => {
         log += text;
       });
     }
     child.stdin.end('\n');
-    const isSettled = () => child.exitCode !== null || log.includes(ready, logged);
-    await eventually(isSettled, 2 * WITHIN_MS, name);
-    if (child.exitCode !== null) throw new Error(log.slice(logged));
+    await child.printed(new RegExp(RegExp.escape(ready)), 2 * WITHIN_MS);
     return child;
   };
-  const stop = (child: ChildProcess) => child.kill() && once(child, 'close');
   const startCaddy = () => start('caddy', 'serving initial configuration', 'caddy', 'run');
   const startHalos = () =>
     start('halos', 'Halos is ready.', process.execPath, programPath('halo'), 'up');
@@ -98,10 +89,10 @@ if (!isIsolated()) {
 
   await t.test('either container can restart alone', async (t) => {
     t.strictSame(await statuses(), [200, 401]);
-    await stop(caddy);
+    await caddy.stop();
     await startCaddy();
     t.strictSame(await statuses(), [200, 401]);
-    await stop(halos);
+    await halos.stop();
     matches(t, (await viaCaddy('/v1/models')).text, containing('Halos is unavailable'));
     await startHalos();
     t.strictSame(await statuses(), [200, 401]);

@@ -1,7 +1,5 @@
 /** The container image, as far as it can be tested without a container engine. */
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { generateKeyPairSync, sign } from 'node:crypto';
-import { once } from 'node:events';
 import {
   chmodSync,
   chownSync,
@@ -20,6 +18,7 @@ import t, { type Test } from 'tap';
 import { call } from '../fixtures/http/http-client.js';
 import { containing, matches } from '../fixtures/match.js';
 import { freePort } from '../fixtures/postgres/server.js';
+import { type Child, runSync, start, succeeds } from '../fixtures/programs/child.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
 import {
   buildFirstStage,
@@ -81,8 +80,7 @@ const PLAIN_NODE = ['-u', 'NODE_OPTIONS', process.execPath];
 
 function isHealthy(port: number): boolean {
   const script = join(installed, 'is-healthy.mjs');
-  const run = spawnSync('env', [...PLAIN_NODE, script], { ...nobody, env: environment(port) });
-  return run.status === 0;
+  return succeeds('env', [...PLAIN_NODE, script], { ...nobody, env: environment(port) });
 }
 
 const served = (data: string): string[] => [
@@ -153,7 +151,7 @@ t.test('the cloud libraries load without their packages', async (t) => {
     .map((name) => `await import('./dist/src/chunks/cloud-${name}.js');`)
     .join('');
   const options = { cwd: installed, env: {} };
-  t.equal(spawnSync(process.execPath, ['--input-type=module', '-e', script], options).status, 0);
+  t.equal(runSync(process.execPath, ['--input-type=module', '-e', script], options).code, 0);
 });
 
 t.test('the commands run by name, even after the folder is moved', (t) => {
@@ -164,8 +162,8 @@ t.test('the commands run by name, even after the folder is moved', (t) => {
   try {
     const PATH = `${moved}/bin:${process.env.PATH}`;
     for (const name of Object.keys(bin)) {
-      const { stdout } = spawnSync(name, ['--version'], { cwd: '/', env: { PATH } });
-      matches(t, String(stdout), containing(version), name);
+      const { out } = runSync(name, ['--version'], { cwd: '/', env: { PATH } });
+      matches(t, out, containing(version), name);
     }
   } finally {
     renameSync(moved, installed);
@@ -175,22 +173,20 @@ t.test('the commands run by name, even after the folder is moved', (t) => {
 
 /** Starts the installed server without a home or temporary directory, and waits until ready. */
 async function startInstalled(t: Test, port: number, data: string) {
-  const child = spawn('env', [...PLAIN_NODE, ...served(data)], {
+  const child = start(t, 'env', [...PLAIN_NODE, ...served(data)], {
     ...nobody,
     cwd: '/',
     env: { ...environment(port), HOME: '/nonexistent', TMPDIR: '/nonexistent' },
     stdio: ['ignore', 'pipe', 'pipe'],
   });
-  t.teardown(() => child.kill('SIGKILL'));
-  const output = outputOf(child);
   const url = `http://127.0.0.1:${port}`;
   const isReady = async (): Promise<boolean> => {
-    if (child.exitCode !== null) throw new Error(`The server ended: ${output()}`);
+    if (child.exited) throw new Error(`The server ended: ${child.output}`);
     return (await call(url, 'GET', '/readyz').catch(() => ({ status: 0 }))).status === 200;
   };
   await eventually(isReady, 30_000, 'readiness');
-  await eventually(() => output().includes('"Ready."'), 30_000, 'the log line');
-  return { child, said: output, url };
+  await eventually(() => child.output.includes('"Ready."'), 30_000, 'the log line');
+  return { child, url };
 }
 
 t.test('the installed server writes only to its data directory', async (t) => {
@@ -204,9 +200,7 @@ t.test('the installed server writes only to its data directory', async (t) => {
   t.equal(enrolled.status, 201, 'a pool thread verifies the proof');
   const bearer: string = enrolled.json.credential;
   t.equal((await call(url, 'GET', '/api/v1/auth/device', { bearer })).status, 200);
-  const ended = once(child, 'exit');
-  child.kill('SIGTERM');
-  t.strictSame(await ended, [0, null]);
+  t.equal(await child.stop(), 0);
   t.notOk(isHealthy(port));
   t.strictSame(
     listFiles(installed).map((file) => [file, statSync(file).mtimeMs]),
@@ -227,66 +221,59 @@ function withoutNativeFile(t: Test): void {
 t.test('without the native HTTP library, a server logs that and still serves', async (t) => {
   withoutNativeFile(t);
   const data = newDataFolder();
-  const { child, said, url } = await startInstalled(t, await freePort(), data);
-  const lines = said()
-    .split('\n')
-    .filter((line) => line.includes('"front":'));
+  const { child, url } = await startInstalled(t, await freePort(), data);
+  const lines = child.output.split('\n').filter((line) => line.includes('"front":'));
   t.equal(lines.length, 1);
   const expected = { level: 'info', front: 'portable', why: WITHOUT_NATIVE };
   matches(t, JSON.parse(lines[0] ?? ''), expected);
   const admin = readFileSync(join(data, 'admin-token'), 'utf8').trim();
   const status = await call(url, 'GET', '/v1/status', { bearer: admin });
   matches(t, status, { json: { front: 'portable' } });
-  const metricsUrl = /"metricsUrl":"([^"]+)"/.exec(said())?.[1] ?? '';
+  const metricsUrl = /"metricsUrl":"([^"]+)"/.exec(child.output)?.[1] ?? '';
   const metrics = await call(metricsUrl, 'GET', '/metrics');
   matches(t, metrics.text, containing('halo_http_threads{front="portable"} 1'));
   const enrolled = await enrollWithProof(url, admin);
   const bearer: string = enrolled.json.credential;
   t.equal((await call(url, 'GET', '/api/v1/auth/device', { bearer })).status, 200);
-  const ended = once(child, 'exit');
-  child.kill('SIGTERM');
-  t.strictSame(await ended, [0, null]);
+  t.equal(await child.stop(), 0);
 });
 
 t.test('--front native without that library is a one-sentence usage error', async (t) => {
   withoutNativeFile(t);
   const data = newDataFolder();
-  const { status, stderr } = spawnSync(
-    'env',
-    [...PLAIN_NODE, ...served(data), '--front', 'native'],
-    { ...nobody, cwd: '/', env: environment(0), encoding: 'utf8' },
-  );
-  t.equal(status, 2);
-  t.equal(stderr, `--front native is unavailable: ${WITHOUT_NATIVE}.\n`);
+  const { code, err } = runSync('env', [...PLAIN_NODE, ...served(data), '--front', 'native'], {
+    ...nobody,
+    cwd: '/',
+    env: environment(0),
+  });
+  t.equal(code, 2);
+  t.equal(err, `--front native is unavailable: ${WITHOUT_NATIVE}.\n`);
   t.strictSame(readdirSync(data), [], 'no data was written');
 });
 
 /** Starts the image's process 1 in a PID namespace of its own, with the server as its child. */
-async function startContained(
-  t: Test,
-): Promise<{ child: ChildProcess; init: number; pid: number }> {
+async function startContained(t: Test): Promise<{ child: Child; init: number; pid: number }> {
   const data = join(newDataFolder(), 'store');
   mkdirSync(data, { mode: 0o700 });
   const entry: string[] = JSON.parse(instructions('ENTRYPOINT')[0] ?? '');
   const command = entry.map((word) => word.replace(INSTALLED, installed));
   const options = ['serve', '--data-dir', data, '--metrics-listen', '127.0.0.1:0'];
-  const child = spawn(
+  const child = start(
+    t,
     'unshare',
     ['--pid', '--fork', 'env', '-u', 'NODE_OPTIONS', ...command, ...options],
     { cwd: '/', env: environment(0), stdio: ['ignore', 'pipe', 'pipe'] },
   );
-  t.teardown(() => child.kill('SIGKILL'));
-  const output = outputOf(child);
   const isReady = (): boolean => {
-    if (child.exitCode !== null) throw new Error(`It ended: ${output()}`);
-    return output().includes('"Ready."');
+    if (child.exited) throw new Error(`It ended: ${child.output}`);
+    return child.output.includes('"Ready."');
   };
   await eventually(isReady, 30_000, 'readiness');
   const init = childOf(child.pid);
   return { child, init, pid: childOf(init) };
 }
 
-function childOf(pid: number | undefined): number {
+function childOf(pid: number): number {
   return Number.parseInt(readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8'), 10);
 }
 
@@ -302,9 +289,8 @@ for (const { what, signal, to, code } of [
       const { child, init, pid } = started;
       t.match(readFileSync(`/proc/${init}/status`, 'utf8'), /^NSpid:\s+\d+\s+1$/m);
       t.match(readFileSync(`/proc/${pid}/status`, 'utf8'), /^NSpid:\s+\d+\s+(?!1$)\d+$/m);
-      const ended = once(child, 'exit');
       process.kill(started[to], signal);
-      t.strictSame(await ended, [code, null]);
+      t.equal((await child.ended()).code, code);
     },
   );
 }
@@ -312,21 +298,11 @@ for (const { what, signal, to, code } of [
 t.test('the same image runs halo-gateway and halo-shadow', async (t) => {
   const run = (...words: string[]): string => {
     const args = ['-u', 'NODE_OPTIONS', join(installed, 'init'), ...words];
-    return spawnSync('env', args, { env: environment(0), encoding: 'utf8' }).stdout;
+    return runSync('env', args, { env: environment(0) }).out;
   };
   t.match(run('halo-shadow', 'serve', '--help'), /^Usage: halo-shadow serve /);
   t.match(run('halo-gateway', 'demo'), /200 This reply/);
 });
-
-function outputOf(child: ChildProcess): () => string {
-  let output = '';
-  for (const stream of [child.stdout, child.stderr]) {
-    stream?.on('data', (chunk: Buffer) => {
-      output += chunk.toString();
-    });
-  }
-  return () => output;
-}
 
 async function enrollWithProof(url: string, adminToken: string): ReturnType<typeof call> {
   const minted = await call(url, 'POST', '/api/v1/enrollment-tokens', {

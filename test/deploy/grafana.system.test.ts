@@ -1,10 +1,10 @@
 /** The dashboard's queries are valid PromQL, show an outage, and name only exported metrics. */
-import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { spawnGateway, writeGatewayFiles } from '../fixtures/gateway/site.js';
 import { requirePrograms } from '../fixtures/installed.js';
+import { runSync } from '../fixtures/programs/child.js';
 import { eventually, HaloServer, newInstallation } from '../fixtures/programs/halo-server.js';
 import { installShadow } from '../fixtures/programs/shadow-workers.js';
 import { ROOT } from './fixtures/chart.js';
@@ -22,10 +22,8 @@ t.test('every query is valid PromQL', async (t) => {
   }));
   const file = join(t.testdir(), 'rules.json');
   writeFileSync(file, JSON.stringify({ groups: [{ name: 'dashboard', rules }] }));
-  const { status, stdout, stderr } = spawnSync('promtool', ['check', 'rules', file], {
-    encoding: 'utf8',
-  });
-  t.equal(status, 0, `${stdout}${stderr}`);
+  const { code, out, err } = runSync('promtool', ['check', 'rules', file]);
+  t.equal(code, 0, `${out}${err}`);
 });
 
 t.test('the overview shows an outage, and only in the selected namespace', async (t) => {
@@ -54,10 +52,8 @@ t.test('the overview shows an outage, and only in the selected namespace', async
   };
   const file = join(t.testdir(), 'tests.json');
   writeFileSync(file, JSON.stringify({ tests: [test] }));
-  const { status, stdout, stderr } = spawnSync('promtool', ['test', 'rules', file], {
-    encoding: 'utf8',
-  });
-  t.equal(status, 0, `${stdout}${stderr}`);
+  const { code, out, err } = runSync('promtool', ['test', 'rules', file]);
+  t.equal(code, 0, `${out}${err}`);
   t.strictSame(
     queries.filter((query) => !query.includes('namespace=~"$namespace"')),
     [],

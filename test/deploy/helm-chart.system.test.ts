@@ -1,5 +1,4 @@
 /** The Helm chart, rendered by Helm and checked against the types of the Kubernetes API. */
-import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
@@ -19,6 +18,7 @@ import {
 } from '#command-line/options/option-table.js';
 import { requirePrograms } from '../fixtures/installed.js';
 import { containing, matches, throwsWith } from '../fixtures/match.js';
+import { runSync } from '../fixtures/programs/child.js';
 import {
   CHART,
   type ChartRenderer,
@@ -118,8 +118,8 @@ function testManifests(charts: ChartRenderer): void {
     t.equal(ports.length, 1, 'each pod is scraped once');
 
     const [, command = ''] = /\n( *\{ printf [\s\S]*?\}) \| kubectl apply/.exec(PAGE) ?? [];
-    const rule = spawnSync('/bin/sh', ['-c', command], { cwd: ROOT, encoding: 'utf8' });
-    t.strictSame(parse(rule.stdout), {
+    const rule = runSync('/bin/sh', ['-c', command], { cwd: ROOT });
+    t.strictSame(parse(rule.out), {
       apiVersion: 'monitoring.coreos.com/v1',
       kind: 'PrometheusRule',
       metadata: { name: 'halos', labels: { release: 'prometheus' } },

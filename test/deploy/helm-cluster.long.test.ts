@@ -2,13 +2,12 @@
  * The chart on a real API server, in a namespace with a quota and the restricted Pod Security
  * level. The cluster has no controllers, so the test submits each workload's pod itself.
  */
-import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { promisify } from 'node:util';
 import t from 'tap';
 import { requirePrograms } from '../fixtures/installed.js';
 import { matches } from '../fixtures/match.js';
+import { Child } from '../fixtures/programs/child.js';
 import { pause } from '../fixtures/programs/halo-server.js';
 import { type Kubernetes, startKubernetes } from '../fixtures/programs/kubernetes.js';
 import { CHART, type Manifest, manifestsIn, openChartRenderer, ROOT } from './fixtures/chart.js';
@@ -53,23 +52,16 @@ async function admit(
 async function helm(cluster: Kubernetes, ...args: string[]): Promise<string[]> {
   const { call, kubeconfig } = cluster;
   const env = { PATH: process.env['PATH'], HOME: dirname(kubeconfig), KUBECONFIG: kubeconfig };
-  const running = promisify(execFile)(
-    'helm',
-    [...args, `--namespace=${NAMESPACE}`, '--timeout=120s'],
-    { env },
-  );
-  let isDone = false;
-  const ended = running.finally(() => {
-    isDone = true;
+  const running = new Child('helm', [...args, `--namespace=${NAMESPACE}`, '--timeout=120s'], {
+    env,
   });
-  ended.catch(() => undefined);
   const completed: string[] = [];
-  while (!isDone) {
+  while (!running.exited) {
     for (const job of (await call(JOBS)).items) {
       if (job.status.succeeded === 1) continue;
       const verdict = await admit(cluster, job);
       if (verdict !== 'admitted') {
-        running.child.kill();
+        await running.stop();
         throw new Error(verdict);
       }
       const now = new Date().toISOString();
@@ -83,7 +75,8 @@ async function helm(cluster: Kubernetes, ...args: string[]): Promise<string[]> {
     }
     await pause(100);
   }
-  await ended;
+  const { code } = await running.ended();
+  if (code !== 0) throw new Error(`helm ${args.join(' ')} failed:\n${running.output}`);
   return completed;
 }
 

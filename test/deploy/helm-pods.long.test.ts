@@ -75,7 +75,7 @@ function testPods(charts: ChartRenderer): void {
     const old = await pods.start(onFiles, 'halos-0', {});
     const store = join(pods.claim('halos-data'), 'store');
     const minted = pods.halo(onFiles, 'halos-0', old, 'enroll-token', 'ann', '--json');
-    const { token } = JSON.parse(minted.stdout);
+    const { token } = JSON.parse(minted.out);
     const body = { token, name: 'laptop', platform: 'linux' };
     const { credential } = (await old.call('POST', '/api/v1/enroll', { body })).json;
     await old.stop();
@@ -98,12 +98,12 @@ function testPods(charts: ChartRenderer): void {
     const inCluster = rendered('cluster', { server: { database: { caSecret: null } } });
     const [, importing = ''] = pageBlocks();
     for (const job of [inCluster('Job'), ...manifestsIn(importing)]) {
-      const { status, stderr } = pods.run(job, objects);
-      t.equal(status, 0, job.metadata.name);
-      if (status !== 0) t.comment(stderr);
+      const { code, err } = pods.run(job, objects);
+      t.equal(code, 0, job.metadata.name);
+      if (code !== 0) t.comment(err);
     }
     const restoring = rendered('cluster', RESTORE)('Job');
-    matches(t, pods.run(restoring, objects), { status: 0, stdout: /storage epoch is now/ });
+    matches(t, pods.run(restoring, objects), { code: 0, out: /storage epoch is now/ });
     const replicas = await Promise.all(
       ['halos-0', 'halos-1'].map((pod) => pods.start(inCluster('StatefulSet'), pod, objects)),
     );
@@ -119,7 +119,7 @@ function testPods(charts: ChartRenderer): void {
       'shadow',
       '--json',
     );
-    const gateway = JSON.parse(made.stdout);
+    const gateway = JSON.parse(made.out);
     const beside = rendered('shadow-cluster', { shadow: { killList: { serverUrl: url } } });
     const worker = await pods.start(beside('Deployment'), 'halos-shadow-0', {
       'shadow-database': { 'database-url': database.url },

@@ -1,10 +1,10 @@
 /** The build ships only upstream's binaries of uWebSockets.js, and changes none of their code. */
-import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import t, { type Test } from 'tap';
 import { bundledBinary } from '#http/front/native/library.js';
 import { containing, matches } from '../fixtures/match.js';
+import { runSync } from '../fixtures/programs/child.js';
 import { appliesHere } from '../fixtures/restricted.js';
 
 const PACKAGE = `linux-${process.arch}-26`;
@@ -21,9 +21,9 @@ function copyNativeFiles(t: Test, binary?: Buffer) {
     },
   });
   const script = resolve('scripts/native-files.mjs');
-  const { status, stderr } = spawnSync(process.execPath, [script], { cwd, encoding: 'utf8' });
+  const { code, err } = runSync(process.execPath, [script], { cwd });
   const isShipped = existsSync(join(cwd, `dist/src/native/uws_linux_${process.arch}_147.node`));
-  return { status, stderr, isShipped };
+  return { code, err, isShipped };
 }
 
 function isInImportTable(elf: Buffer, offset: number): boolean {
@@ -40,19 +40,19 @@ if (appliesHere(t, 'the native binaries')) {
   const upstream = readFileSync(INSTALLED);
 
   t.test('upstream’s binary is shipped', async (t) => {
-    t.strictSame(copyNativeFiles(t, upstream), { status: 0, stderr: '', isShipped: true });
+    t.strictSame(copyNativeFiles(t, upstream), { code: 0, err: '', isShipped: true });
   });
 
   t.test('a binary that differs in one bit fails the build', async (t) => {
     const changed = Buffer.from(upstream);
     changed[changed.length >> 1]! ^= 1;
-    const stderr = containing(`${INSTALLED} is not uws_linux_`);
-    matches(t, copyNativeFiles(t, changed), { status: 1, stderr, isShipped: false });
+    const err = containing(`${INSTALLED} is not uws_linux_`);
+    matches(t, copyNativeFiles(t, changed), { code: 1, err, isShipped: false });
   });
 
   t.test('the build reports a binary that npm has not installed', async (t) => {
-    const stderr = containing('so Halos uses the portable front end');
-    matches(t, copyNativeFiles(t), { status: 0, stderr, isShipped: false });
+    const err = containing('so Halos uses the portable front end');
+    matches(t, copyNativeFiles(t), { code: 0, err, isShipped: false });
   });
 
   t.test('the shipped binary differs from upstream’s only in its table of imports', async (t) => {

@@ -1,5 +1,4 @@
 /** What `npm pack` puts into the package, and that its installations work without the checkout. */
-import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,6 +9,7 @@ import { MockCloud } from '../fixtures/gateway/mock-cloud.js';
 import { MODELS, WITHIN_MS, writeGatewayFiles } from '../fixtures/gateway/site.js';
 import { matches } from '../fixtures/match.js';
 import { openDatabases } from '../fixtures/postgres/database.js';
+import { mustRunSync } from '../fixtures/programs/child.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
 import { NewSetup } from '../fixtures/programs/new-setup.js';
 import { NPM_ENVIRONMENT } from '../fixtures/programs/npm.js';
@@ -26,12 +26,7 @@ const folder = mkdtempSync(join(tmpdir(), 'halos-package-'));
 t.teardown(() => rmSync(folder, { recursive: true }));
 
 function run(program: string, args: readonly string[], cwd = '.'): string {
-  return execFileSync(program, args, {
-    cwd,
-    env: NPM_ENVIRONMENT,
-    encoding: 'utf8',
-    stdio: 'pipe',
-  });
+  return mustRunSync(program, args, { cwd, env: NPM_ENVIRONMENT });
 }
 
 const packed = run('npm', ['pack', '--ignore-scripts', '--json', '--pack-destination', folder]);

@@ -1,5 +1,4 @@
 /** Compares the operator documentation with real servers on a real database. */
-import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -13,6 +12,7 @@ import { MIGRATE_OPTIONS } from '#apps/server/commands/migrate/options.js';
 import { SERVE_OPTIONS } from '#apps/server/options.js';
 import { allProblems } from '#apps/server/routes.js';
 import { containing, matches } from '../fixtures/match.js';
+import { runSync } from '../fixtures/programs/child.js';
 import { startReplicas } from '../fixtures/programs/halo-cluster.js';
 import { eventually, type HaloServer } from '../fixtures/programs/halo-server.js';
 import { ReleaseRegistry } from '../fixtures/release-registry.js';
@@ -180,9 +180,7 @@ t.test('every documented option, file and example address exists', async (t) => 
 
 t.test('each alert fires when it should, and not otherwise', (t) => {
   const rules = join(ROOT, 'deploy/prometheus/halos-alerts.test.yaml');
-  const { status, stdout, stderr } = spawnSync('promtool', ['test', 'rules', rules], {
-    encoding: 'utf8',
-  });
-  t.equal(status, 0, `${stdout}${stderr}`);
+  const { code, out, err } = runSync('promtool', ['test', 'rules', rules]);
+  t.equal(code, 0, `${out}${err}`);
   t.end();
 });

@@ -1,6 +1,3 @@
-/** The units and the Compose file of `halo init --domain`. Neither systemd nor Docker runs. */
-import { spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
@@ -9,6 +6,7 @@ import { open, requestFor } from '../fixtures/gateway/client.js';
 import { WITHIN_MS } from '../fixtures/gateway/site.js';
 import { requirePrograms } from '../fixtures/installed.js';
 import { containing, matches } from '../fixtures/match.js';
+import { runSync, start } from '../fixtures/programs/child.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
 import { NewSetup } from '../fixtures/programs/new-setup.js';
 
@@ -30,11 +28,11 @@ if (requirePrograms(t, 'systemd-analyze')) {
     const paths = readdirSync(join(directory, 'systemd'))
       .filter((name) => !name.endsWith('.conf'))
       .map((name) => join(directory, 'systemd', name));
-    const analyze = (...args: string[]) => spawnSync('systemd-analyze', args, { encoding: 'utf8' });
-    matches(t, analyze('verify', ...paths), { status: 0, stderr: '' });
+    const analyze = (...args: string[]) => runSync('systemd-analyze', args);
+    matches(t, analyze('verify', ...paths), { code: 0, err: '' });
     for (const path of paths.filter((one) => one.endsWith('.service'))) {
-      const { stdout } = analyze('security', '--offline=true', '--no-pager', path);
-      const exposure = Number(/exposure level for \S+ ([\d.]+)/.exec(stdout)?.[1]);
+      const { out } = analyze('security', '--offline=true', '--no-pager', path);
+      const exposure = Number(/exposure level for \S+ ([\d.]+)/.exec(out)?.[1]);
       t.ok(exposure <= EXPOSURE_MAX, `${path} scores ${exposure}`);
     }
   });
@@ -52,10 +50,10 @@ t.test('a path stays one word, and systemd expands nothing in it', async (t) => 
 
 if (requirePrograms(t, 'docker-compose')) {
   t.test('Compose accepts the file, which publishes only Caddy', async (t) => {
-    const options = { cwd: directory, encoding: 'utf8' } as const;
-    const { stdout, stderr } = spawnSync('docker-compose', ['config', '--format', 'json'], options);
-    t.equal(stderr, '');
-    const { services } = JSON.parse(stdout);
+    const options = { cwd: directory };
+    const { out, err } = runSync('docker-compose', ['config', '--format', 'json'], options);
+    t.equal(err, '');
+    const { services } = JSON.parse(out);
     matches(t, services, {
       caddy: { ports: [{ published: '80' }, { published: '8443' }] },
       halos: { command: ['halo', 'up'], ports: undefined, stop_grace_period: '5m30s' },
@@ -89,13 +87,8 @@ t.test('the unit’s command writes only where it may, and lets a stream finish'
   const before = changeTimes();
   const [node, ...args] = wordsOf('ExecStart');
   const env = { ...setup.environment, HALO_LISTEN: '127.0.0.1:0' };
-  const child = spawn(node!, args, { cwd: '/', env, stdio: ['ignore', 'pipe', 'ignore'] });
-  t.teardown(() => void child.kill('SIGKILL'));
-  let output = '';
-  child.stdout.on('data', (chunk) => {
-    output += chunk;
-  });
-  await eventually(() => output.includes('Halos is ready.'), 2 * WITHIN_MS, 'halo up');
+  const child = start(t, node!, args, { cwd: '/', env, stdio: ['ignore', 'pipe', 'ignore'] });
+  await child.printed(/Halos is ready\./, 2 * WITHIN_MS);
   setup.ready = JSON.parse(setup.read('halos/data/up.json'));
   const { key } = await setup.admin('POST', '/api-keys', { user: 'ann', name: 'a test' });
   const arriving = setup.provider.next();
@@ -104,7 +97,7 @@ t.test('the unit’s command writes only where it may, and lets a stream finish'
   const upstream = await arriving;
   upstream.send(upstream.events.slice(0, 3).join(''));
   const reply = await opening;
-  child.kill('SIGTERM');
+  child.signal('SIGTERM');
   const isDraining = () =>
     fetch(setup.ready.gatewayUrl).then(
       () => false,
@@ -115,7 +108,7 @@ t.test('the unit’s command writes only where it may, and lets a stream finish'
   matches(t, kill, { code: 0 }, '`halo` still finds the server');
   upstream.finish(3);
   matches(t, (await reply.ended).text, containing('message_stop'));
-  t.strictSame(await once(child, 'exit'), [0, null]);
+  t.equal((await child.ended()).code, 0);
   t.strictSame(changeTimes(), before);
   t.notOk(existsSync(join(directory, 'data/up.json')));
   matches(t, setup.read('halos/server.env'), /^HALO_SHUTDOWN_GRACE=5m$/m);

@@ -1,5 +1,4 @@
 /** The systemd units, as far as systemd can validate them without running them. */
-import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -11,6 +10,7 @@ import { SERVE_OPTIONS } from '#apps/server/options.js';
 import { SHADOW_OPTIONS } from '#apps/shadow/options.js';
 import { EXIT_USAGE } from '#command-line/program/exit-codes.js';
 import { reportMissing } from '../fixtures/installed.js';
+import { runSync, succeeds } from '../fixtures/programs/child.js';
 import { unitValues } from './fixtures/units.js';
 
 const SHIPPED = fileURLToPath(new URL('../../../deploy/systemd/', import.meta.url));
@@ -52,12 +52,12 @@ function installUnit(t: Test, dropIns: Readonly<Record<string, string>> = {}, na
   return join(folder, name);
 }
 
-function analyze(...args: string[]): { status: number | null; said: string } {
-  const { status, stdout, stderr } = spawnSync('systemd-analyze', args, { encoding: 'utf8' });
-  return { status, said: `${stdout}${stderr}` };
+function analyze(...args: string[]): { code: number | null; said: string } {
+  const { code, out, err } = runSync('systemd-analyze', args);
+  return { code, said: `${out}${err}` };
 }
 
-const hasSystemd = spawnSync('systemd-analyze', ['--version']).status === 0;
+const hasSystemd = succeeds('systemd-analyze', ['--version']);
 if (!hasSystemd) reportMissing(t, 'systemd');
 
 t.test('systemd accepts the units, with and without PostgreSQL', async (t) => {
@@ -72,7 +72,7 @@ t.test('systemd accepts the units, with and without PostgreSQL', async (t) => {
     installUnit(t, { 'setup.conf': shipped('setup-server.conf') }),
     installUnit(t, { 'setup.conf': shipped('setup-gateway.conf') }, GATEWAY_UNIT),
   ]) {
-    t.strictSame(analyze('verify', unit), { status: 0, said: '' });
+    t.strictSame(analyze('verify', unit), { code: 0, said: '' });
     const report = analyze('security', '--offline=true', unit).said;
     const exposure = Number(/exposure level for \S+: ([\d.]+)/.exec(report)?.[1]);
     t.ok(exposure <= EXPOSURE_MAX, `exposure ${exposure}`);

@@ -1,13 +1,10 @@
-/** Runs the example gateway and the commands from docs/integrations/gateway-sdk.md. */
-import { execFile, spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 import t, { type Test } from 'tap';
 import { keepAlive } from '../fixtures/keep-alive.js';
 import { delta, snapshot, startScripted } from '../fixtures/mocks/kill-list.js';
+import { mustRun, start } from '../fixtures/programs/child.js';
 import { HaloServer, newInstallation, READY_WITHIN_MS } from '../fixtures/programs/halo-server.js';
 import { until } from '../fixtures/replicas/toy-actor.js';
 import { CHECKOUT_PATH } from './checkout-path.js';
@@ -17,7 +14,6 @@ keepAlive(t);
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
 const PAGE = readFileSync(join(ROOT, 'docs/integrations/gateway-sdk.md'), 'utf8');
 const PROGRAM = /```js\n([\s\S]*?)```/.exec(PAGE)?.[1] ?? '';
-const run = promisify(execFile);
 
 /** A folder with the page's program and a gateway token, in which `halos` can be imported. */
 function gatewayFolder(t: Test): string {
@@ -34,26 +30,17 @@ t.test('the documented gateway denies killed agents, even without its server', a
   const folder = gatewayFolder(t);
   const server = await startScripted();
   t.teardown(() => server.close());
-  const gateway = spawn(process.execPath, ['gateway.mjs'], {
+  const gateway = start(t, process.execPath, ['gateway.mjs'], {
     cwd: folder,
     env: { HALO_URL: server.url, HALO_TOKEN_FILE: 'token', PATH: process.env['PATH'] },
   });
-  t.teardown(() => gateway.kill('SIGKILL'));
-  let out = '';
-  let err = '';
-  gateway.stdout.on('data', (chunk: Buffer) => {
-    out += chunk.toString();
-  });
-  gateway.stderr.on('data', (chunk: Buffer) => {
-    err += chunk.toString();
-  });
   const stream = await server.connection(0);
   t.equal(stream.request.headers.authorization, 'Bearer halo_gateway_x');
-  t.equal(out, '', 'not serving before the first list');
+  t.equal(gateway.out, '', 'not serving before the first list');
   stream.send(snapshot(1, ['evil']));
-  await until(() => out !== '', READY_WITHIN_MS);
+  await until(() => gateway.out !== '', READY_WITHIN_MS);
   const send = async (agent: string) => {
-    const response = await fetch(`http://127.0.0.1:${out.trim()}/`, {
+    const response = await fetch(`http://127.0.0.1:${gateway.out.trim()}/`, {
       headers: { 'x-agent': agent },
     });
     return `${response.status} ${(await response.text()).trim()}`;
@@ -67,11 +54,9 @@ t.test('the documented gateway denies killed agents, even without its server', a
   stream.socket.terminate();
   await until(() => server.rejectedUpgrades > 0);
   t.equal(await send('good'), '403 killed: r', 'the last list stays active');
-  await until(() => err.includes('disconnected '));
-  t.match(err, /^connected .*\nlist [\s\S]*\nchange [\s\S]*\ndisconnected /);
-  const exited = once(gateway, 'exit');
-  gateway.kill('SIGTERM');
-  t.strictSame(await exited, [0, null]);
+  await until(() => gateway.err.includes('disconnected '));
+  t.match(gateway.err, /^connected .*\nlist [\s\S]*\nchange [\s\S]*\ndisconnected /);
+  t.equal(await gateway.stop(), 0);
 });
 
 t.test('the documented commands create a token, kill an agent and see it denied', async (t) => {
@@ -89,26 +74,17 @@ t.test('the documented commands create a token, kill an agent and see it denied'
   const [starting = '', killing = '', , rotating = ''] = blocks;
   t.match(starting, /^HALO_URL=http:\/\/127\.0\.0\.1:8080 .* PORT=9090 node gateway\.mjs$/m);
   const script = starting.replace('9090', '0').replace('http://127.0.0.1:8080', server.url);
-  const gateway = spawn('sh', ['-ec', script.replace(/ node (?=gateway)/, ' exec node ')], {
+  const gateway = start(t, 'sh', ['-ec', script.replace(/ node (?=gateway)/, ' exec node ')], {
     cwd: folder,
     env,
   });
-  t.teardown(() => gateway.kill('SIGKILL'));
-  let out = '';
-  gateway.stdout.on('data', (chunk: Buffer) => {
-    out += chunk.toString();
-  });
-  let err = '';
-  gateway.stderr.on('data', (chunk: Buffer) => {
-    err += chunk.toString();
-  });
-  await until(() => out !== '', READY_WITHIN_MS);
-  const there = killing.replaceAll('127.0.0.1:9090', `127.0.0.1:${out.trim()}`);
-  const { stdout } = await run('sh', ['-ec', there], { cwd: folder, env });
+  await until(() => gateway.out !== '', READY_WITHIN_MS);
+  const there = killing.replaceAll('127.0.0.1:9090', `127.0.0.1:${gateway.out.trim()}`);
+  const stdout = await mustRun('sh', ['-ec', there], { cwd: folder, env });
   t.match(stdout, /known {4}by every connected gateway\nHTTP\/1\.1 403 [\s\S]*killed: leaked\n/);
   t.match(stdout, /my-gateway .* 1 +1 +current\nversion {2}2\nHTTP\/1\.1 [\s\S]*\n$/);
   const [id = ''] = /gw_[0-9a-f-]{36}/.exec(stdout) ?? [];
   const rotation = rotating.replace(/gw_[0-9a-f-]{36}/, id).replace('5m', '1s');
-  await run('sh', ['-ec', rotation], { cwd: folder, env });
-  await until(() => /\nrefused [\s\S]*\nconnected /.test(err), READY_WITHIN_MS);
+  await mustRun('sh', ['-ec', rotation], { cwd: folder, env });
+  await until(() => /\nrefused [\s\S]*\nconnected /.test(gateway.err), READY_WITHIN_MS);
 });

@@ -1,20 +1,12 @@
-/**
- * Starts two replicas by running the SQL and commands of docs/operations/postgresql.md in order.
- * Only addresses, ports and the secrets directory differ.
- */
-import { execFile, spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 import pg from 'pg';
 import t, { type Test } from 'tap';
 import { containing, matches } from '../fixtures/match.js';
 import { type PostgresServer, startPostgres } from '../fixtures/postgres/server.js';
-import { until } from '../fixtures/replicas/toy-actor.js';
+import { mustRun, start, succeeds } from '../fixtures/programs/child.js';
 
-const run = promisify(execFile);
 const PAGE = readFileSync(
   fileURLToPath(new URL('../../../docs/operations/postgresql.md', import.meta.url)),
   {
@@ -23,8 +15,6 @@ const PAGE = readFileSync(
 );
 const PROGRAMS = fileURLToPath(new URL('../../src/cli', import.meta.url));
 const [, GUIDE = ''] = PAGE.split('\n## Set up two replicas\n');
-/** A cold start on a busy machine. */
-const READY_WITHIN_MS = 60_000;
 
 /** The fenced blocks of the guide in that language, in order. */
 function blocks(language: string): string[] {
@@ -61,30 +51,18 @@ function withPrograms(t: Test): NodeJS.ProcessEnv {
 interface Replica {
   readonly url: string;
   /** Resolves with its exit code. */
-  stop(): Promise<number | null>;
+  stop(): Promise<unknown>;
 }
 
 /** Starts a replica by the page's command, on free ports. */
 async function startReplica(t: Test, command: string, env: NodeJS.ProcessEnv): Promise<Replica> {
   const free = { HALO_LISTEN: '127.0.0.1:0', HALO_METRICS_LISTEN: '127.0.0.1:0' };
   const text = `exec ${command.replaceAll(/127\.0\.0\.1:\d+/g, '127.0.0.1:0')}`;
-  const child = spawn('sh', ['-ec', text], { env: { ...env, ...free } });
-  t.teardown(() => child.kill('SIGKILL'));
-  let output = '';
-  for (const stream of [child.stdout, child.stderr]) {
-    stream.on('data', (chunk) => {
-      output += String(chunk);
-    });
-  }
-  await until(() => output.includes('"Ready."'), READY_WITHIN_MS);
+  const child = start(t, 'sh', ['-ec', text], { env: { ...env, ...free } });
+  await child.printed(/"Ready\."/);
   return {
-    url: /"url":"([^"]+)"/.exec(output)?.[1] ?? '',
-    stop: async () => {
-      const exit = once(child, 'exit');
-      child.kill('SIGTERM');
-      await exit;
-      return child.exitCode;
-    },
+    url: /"url":"([^"]+)"/.exec(child.output)?.[1] ?? '',
+    stop: () => child.stop(),
   };
 }
 
@@ -106,7 +84,7 @@ async function checkRights(t: Test, server: PostgresServer): Promise<void> {
   t.strictSame(may, { make: false, more: false });
 }
 
-const hasOpenssl = spawnSync('openssl', ['version']).error === undefined;
+const hasOpenssl = succeeds('openssl', ['version']);
 const skip = hasOpenssl || process.env['CI'] === 'true' ? {} : { skip: 'openssl: missing' };
 
 t.test('two replicas start as documented and share their state', skip, async (t) => {
@@ -123,8 +101,8 @@ t.test('two replicas start as documented and share their state', skip, async (t)
         server.url(user, password, 'halos'),
       );
   const [making = '', first = '', second = '', , checking = ''] = blocks('sh').map(ours);
-  const made = await run('sh', ['-ec', making], { env });
-  matches(t, made.stdout, containing('Migrated from schema version 0'));
+  const made = await mustRun('sh', ['-ec', making], { env });
+  matches(t, made, containing('Migrated from schema version 0'));
   t.strictSame(readdirSync(secrets).sort(), [
     'admin-tokens',
     'database-url',
@@ -141,7 +119,7 @@ t.test('two replicas start as documented and share their state', skip, async (t)
   const check = checking
     .replaceAll('http://127.0.0.1:8080', one.url)
     .replaceAll('http://127.0.0.1:8081', other.url);
-  const { stdout } = await run('sh', ['-ec', check], { env });
+  const stdout = await mustRun('sh', ['-ec', check], { env });
   t.match(stdout, /^killed +agent trial\n[\s\S]*\nagent +trial .* a trial\nversion +2\n$/);
   t.strictSame([await one.stop(), await other.stop()], [0, 0]);
 });

@@ -1,18 +1,14 @@
-/** Runs the commands of the quickstart and of the exercises, and compares their output. */
-import { type ChildProcess, execFile, spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
 import { chmodSync, existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 import t, { type Test } from 'tap';
 import { requirePrograms } from '../fixtures/installed.js';
 import { containing, matches } from '../fixtures/match.js';
+import { type Child, mustRun, run, start, succeeds } from '../fixtures/programs/child.js';
 import { until } from '../fixtures/replicas/toy-actor.js';
 import { CHECKOUT_PATH } from './checkout-path.js';
 import { runAcrossReload } from './token-reload.js';
 
-const run = promisify(execFile);
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
 const COMPILED = fileURLToPath(new URL('../..', import.meta.url));
 const PAGES = ['getting-started/quickstart', 'integrations/exercises']
@@ -21,7 +17,7 @@ const PAGES = ['getting-started/quickstart', 'integrations/exercises']
 /** A cold start of a database and two replicas on a busy machine. */
 const READY_WITHIN_MS = 120_000;
 
-const has = (program: string): boolean => spawnSync(program, ['version']).error === undefined;
+const has = (program: string): boolean => succeeds('sh', ['-c', `command -v ${program}`]);
 const unless = (...programs: string[]): { skip?: string } => {
   const missing = programs.filter((program) => !has(program));
   if (missing.length === 0 || process.env['CI'] === 'true') return {};
@@ -57,35 +53,16 @@ function withPrograms(): NodeJS.ProcessEnv {
   return { ...Object.fromEntries(kept), PATH: CHECKOUT_PATH };
 }
 
-interface Started {
-  readonly child: ChildProcess;
-  said: string;
-}
-
 /** Starts a program and waits until it prints the given text. */
-async function start(t: Test, args: string[], cwd: string, readyText: string): Promise<Started> {
+async function startUntil(t: Test, args: string[], cwd: string, readyText: string): Promise<Child> {
   const [program = '', ...rest] = args;
-  const child = spawn(program, rest, {
+  const child = start(t, program, rest, {
     cwd,
     env: withPrograms(),
     stdio: ['ignore', 'pipe', 'pipe'],
   });
-  t.teardown(() => child.kill('SIGKILL'));
-  const started: Started = { child, said: '' };
-  for (const stream of [child.stdout, child.stderr]) {
-    stream?.on('data', (chunk: Buffer) => {
-      started.said += chunk.toString();
-    });
-  }
-  await until(() => started.said.includes(readyText), READY_WITHIN_MS);
-  return started;
-}
-
-async function stop({ child }: Started): Promise<number | null> {
-  const exit = once(child, 'exit');
-  child.kill('SIGTERM');
-  await exit;
-  return child.exitCode;
+  await child.printed(new RegExp(RegExp.escape(readyText)));
+  return child;
 }
 
 t.test(
@@ -96,25 +73,25 @@ t.test(
     const env = withPrograms();
     const { commands, printed } = blocksOf('Authorize an agent action');
     const [policy = '', calling = '', approving = '', proving = ''] = commands;
-    const checked = await run('sh', ['-ec', policy], { cwd, env });
-    t.equal(checked.stdout, printed[0], 'the documented digest matches the policy');
+    const checked = await mustRun('sh', ['-ec', policy], { cwd, env });
+    t.equal(checked, printed[0], 'the documented digest matches the policy');
     const program = join(COMPILED, 'src/cli/halo-server.js');
     const listen = ['--listen', '127.0.0.1:0'];
     const args = ['node', program, 'serve', '--dev', ...listen, '--policy-dir', 'policy'];
-    const server = await start(t, args, cwd, 'Stop with Ctrl-C');
-    const url = /address: +(\S+)/.exec(server.said)?.[1] ?? '';
-    const ran = await run('sh', ['-ec', calling], { cwd, env: { ...env, HALO_URL: url } });
-    t.equal(normalized(ran.stdout), normalized(printed[1] ?? ''));
-    const ref = ran.stdout.match(/\bev_\S+/g)?.at(-1) ?? '';
+    const server = await startUntil(t, args, cwd, 'Stop with Ctrl-C');
+    const url = /address: +(\S+)/.exec(server.output)?.[1] ?? '';
+    const ran = await mustRun('sh', ['-ec', calling], { cwd, env: { ...env, HALO_URL: url } });
+    t.equal(normalized(ran), normalized(printed[1] ?? ''));
+    const ref = ran.match(/\bev_\S+/g)?.at(-1) ?? '';
     const approved = await runAcrossReload(
       approving.replace(/REF=\S+/, `REF=${ref}`),
       { cwd, env: { ...env, HALO_URL: url } },
-      () => server.said,
+      () => server.output,
     );
     t.equal(normalized(approved), normalized(printed[2] ?? ''));
-    const proved = await run('sh', ['-ec', proving], { cwd, env: { ...env, HALO_URL: url } });
-    t.match(proved.stdout, /decision\.made[\s\S]*verified\nrecords +\d+[\s\S]*\npinned +yes\n$/);
-    t.equal(await stop(server), 0);
+    const proved = await mustRun('sh', ['-ec', proving], { cwd, env: { ...env, HALO_URL: url } });
+    t.match(proved, /decision\.made[\s\S]*verified\nrecords +\d+[\s\S]*\npinned +yes\n$/);
+    t.equal(await server.stop(), 0);
   },
 );
 
@@ -125,27 +102,29 @@ t.test(
     const cwd = t.testdir({});
     const program = join(COMPILED, 'src/cli/halo-server.js');
     const args = ['node', program, 'serve', '--dev', '--listen', '127.0.0.1:0'];
-    const server = await start(t, args, cwd, 'Stop with Ctrl-C');
-    const url = /address: +(\S+)/.exec(server.said)?.[1] ?? '';
+    const server = await startUntil(t, args, cwd, 'Stop with Ctrl-C');
+    const url = /address: +(\S+)/.exec(server.output)?.[1] ?? '';
     const { commands, printed } = blocksOf('Enroll and revoke a device');
     t.match(commands[0], /^HALO=http:\/\/127\.0\.0\.1:8080$/m);
     const script = commands.join('').replace('http://127.0.0.1:8080', url);
     const env = { ...withPrograms(), HALO_URL: url, TMPDIR: cwd };
-    const { stdout, stderr } = await run('sh', ['-c', script], { cwd, env });
+    const { code, out, err } = await run('sh', ['-c', script], { cwd, env });
+    t.equal(code, 0);
     t.match(
-      stderr,
+      err,
       /^halo: warning: unknown user ann.*\nhalod: reported, posture not required\..*\n$/,
     );
-    t.equal(normalized(stdout), normalized(printed.join('')));
+    t.equal(normalized(out), normalized(printed.join('')));
     const [lines = ''] = blocksOf('Use the CLI').commands;
     const ran = await run('sh', ['-ec', lines], { cwd, env });
-    t.equal(ran.stderr, '');
+    t.equal(ran.code, 0);
+    t.equal(ran.err, '');
     t.match(
-      ran.stdout,
+      ran.out,
       /^ready +yes\nreplica [\s\S]*\nID +USER [\s\S]*revoked\ntoken +halo_enroll_\w+\nexpires/,
     );
-    for (const line of ran.stdout.split('\n').slice(0, 12)) t.ok(line.length <= 120, line);
-    t.equal(await stop(server), 0);
+    for (const line of ran.out.split('\n').slice(0, 12)) t.ok(line.length <= 120, line);
+    t.equal(await server.stop(), 0);
   },
 );
 
@@ -154,13 +133,13 @@ t.test('the first commands of the exercises print what they show', async (t) => 
   const cwd = t.testdir({});
   const program = join(COMPILED, 'src/cli/halo-server.js');
   const args = ['node', program, 'serve', '--dev', '--listen', '127.0.0.1:0'];
-  const server = await start(t, args, cwd, 'Stop with Ctrl-C');
-  const env = { ...withPrograms(), HALO_URL: /address: +(\S+)/.exec(server.said)?.[1] ?? '' };
+  const server = await startUntil(t, args, cwd, 'Stop with Ctrl-C');
+  const env = { ...withPrograms(), HALO_URL: /address: +(\S+)/.exec(server.output)?.[1] ?? '' };
   const { commands, printed } = blocksOf('Run your own server');
   const [starting, killing = ''] = commands;
   t.equal(starting, 'npm start\n');
-  const onTerminal = async (lines: string): Promise<string> =>
-    (await run('script', ['-qec', `stty cols 80; ${lines}`, '/dev/null'], { cwd, env })).stdout;
+  const onTerminal = (lines: string): Promise<string> =>
+    mustRun('script', ['-qec', `stty cols 80; ${lines}`, '/dev/null'], { cwd, env });
   t.equal(normalized(await onTerminal(killing)), normalized(printed.join('')));
   const tail = await onTerminal(
     'until halo audit tail | grep -q lifted; do sleep 0.2; done; halo audit tail',
@@ -169,7 +148,7 @@ t.test('the first commands of the exercises print what they show', async (t) => 
   t.notMatch(tail, /[{}]/);
   t.match(await onTerminal('halo lift agent runaway'), /^Nothing was lifted: agent runaway /);
   t.match(await onTerminal('halo lift agent runaway | cat'), /^version {2}2/m, 'a pipe');
-  t.equal(await stop(server), 0);
+  t.equal(await server.stop(), 0);
 });
 
 t.test(
@@ -183,51 +162,53 @@ t.test(
       '--listen',
       '127.0.0.1:0',
     ];
-    const demo = await start(t, args, t.testdir({}), 'Stop with Ctrl-C');
+    const demo = await startUntil(t, args, t.testdir({}), 'Stop with Ctrl-C');
     const { commands: all, printed } = blocksOf('Try the demo');
     const [starting, ...commands] = all;
     t.equal(starting, 'npm ci && npm run demo\n');
     const charged =
       "until halo budget explain agent-spend | grep -q '^my-agent '; do sleep 1; done";
-    const script = [/source '.*'/.exec(demo.said)?.[0], ...commands, charged].join('\n');
-    const { stdout, stderr } = await run('bash', ['-ec', script], {
+    const script = [/source '.*'/.exec(demo.output)?.[0], ...commands, charged].join('\n');
+    const { code, out, err } = await run('bash', ['-ec', script], {
       // The demo's file alone must put the programs on the PATH.
       env: { ...withPrograms(), PATH: process.env['PATH'] },
       timeout: 120e3,
     });
-    t.equal(stderr, '');
-    t.match(stdout, /^\{.*This reply comes from a mock provider/);
-    t.equal(normalized(stdout.slice(stdout.lastIndexOf('{"error"'))), normalized(printed[0]!));
-    t.equal(await stop(demo), 0);
+    t.equal(code, 0);
+    t.equal(err, '');
+    t.match(out, /^\{.*This reply comes from a mock provider/);
+    t.equal(normalized(out.slice(out.lastIndexOf('{"error"'))), normalized(printed[0]!));
+    t.equal(await demo.stop(), 0);
   },
 );
 
 t.test('a kill on one replica of dev:cluster reaches the other, as documented', async (t) => {
   const args = ['node', join(COMPILED, 'load/dev-cluster.js')];
-  const cluster = await start(t, args, t.testdir({}), 'Press Ctrl-C to stop everything.');
-  const files = /\S+halos-dev-cluster-\w+/.exec(cluster.said)?.[0] ?? '';
+  const cluster = await startUntil(t, args, t.testdir({}), 'Press Ctrl-C to stop everything.');
+  const files = /\S+halos-dev-cluster-\w+/.exec(cluster.output)?.[0] ?? '';
   const { commands, printed } = blocksOf('Propagate a kill across replicas');
-  const places = /^ *ONE=.*$/m.exec(cluster.said)?.[0] ?? '';
+  const places = /^ *ONE=.*$/m.exec(cluster.output)?.[0] ?? '';
   const [, watching = '', killing = ''] = commands.map((command) => `${places}\n${command}`);
   const [announced = '', killed = '', watchOutput = ''] = printed;
-  matches(t, normalized(cluster.said), containing(normalized(announced)));
+  matches(t, normalized(cluster.output), containing(normalized(announced)));
   const exec = watching.replace(/^halo/m, 'exec halo');
-  const watch = await start(t, ['sh', '-ec', exec], t.testdir({}), 'current as of');
-  const { stdout, stderr } = await run('sh', ['-ec', killing], { env: withPrograms() });
-  t.equal(stderr, '');
-  t.equal(normalized(stdout), normalized(killed));
+  const watch = await startUntil(t, ['sh', '-ec', exec], t.testdir({}), 'current as of');
+  const { code, out, err } = await run('sh', ['-ec', killing], { env: withPrograms() });
+  t.equal(code, 0);
+  t.equal(err, '');
+  t.equal(normalized(out), normalized(killed));
   const events = (text: string): string[] =>
     normalized(text)
       .split('\n')
       .filter((line) => /connected|full list|kill|lift/.test(line));
-  await until(() => watch.said.includes('lift agent'), READY_WITHIN_MS);
-  t.strictSame(events(watch.said), events(watchOutput));
-  await stop(watch);
+  await until(() => watch.output.includes('lift agent'), READY_WITHIN_MS);
+  t.strictSame(events(watch.output), events(watchOutput));
+  await watch.stop();
   // Under npm, one Ctrl-C delivers several signals.
-  const again = setInterval(() => cluster.child.kill('SIGINT'), 1);
-  await once(cluster.child, 'exit');
+  const again = setInterval(() => cluster.signal('SIGINT'), 1);
+  const ended = await cluster.ended();
   clearInterval(again);
-  t.equal(cluster.child.signalCode, null, 'it exited normally');
+  t.not(ended.code, null, 'it exited normally');
   t.notOk(existsSync(files), 'the files are removed');
 });
 
@@ -239,7 +220,7 @@ t.test('npx in a checkout runs its commands as they are, and does not build firs
     const cwd = t.testdir({ npm: '#!/bin/sh\necho built\n', node: '#!/bin/sh\n' });
     for (const name of ['npm', 'node']) chmodSync(join(cwd, name), 0o755);
     const env = { PATH: `${cwd}:${process.env['PATH']}`, npm_command: command };
-    return (await run('sh', ['-c', scripts.prepare], { cwd, env })).stdout;
+    return mustRun('sh', ['-c', scripts.prepare], { cwd, env });
   };
   t.equal(await prepare('exec'), '');
   t.equal(await prepare('ci'), 'built\n');

@@ -1,14 +1,13 @@
 /** The commands of docs/integrations/rollouts.md, in their order, with a provider on loopback. */
-import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { NOT_TAKEN } from '#actors/shadow-budget/contract.js';
 import { avoidMidnight } from '../apps/halo/fixtures/midnight.js';
 import { matches } from '../fixtures/match.js';
 import { completing, openProvider } from '../fixtures/mocks/provider.js';
+import { run } from '../fixtures/programs/child.js';
 import { eventually, HaloServer } from '../fixtures/programs/halo-server.js';
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
@@ -31,11 +30,10 @@ t.test('the documented commands lead from an empty folder to a comparison', asyn
   const folder = t.testdir({});
   const environment: Record<string, string> = { OPENAI_API_KEY: 'sk-of-a-newcomer' };
   const sh = async (script: string): Promise<string> => {
-    const shell = spawn('sh', ['-c', script], {
+    const { out, err } = await run('sh', ['-c', script], {
       cwd: folder,
       env: { PATH: process.env['PATH'], ...environment },
     });
-    const [out, err] = await Promise.all([text(shell.stdout), text(shell.stderr)]);
     return `${out}${err}`;
   };
   const files = block('umask 077').replace('https://api.openai.com/v1', provider.url);

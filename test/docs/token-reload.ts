@@ -1,9 +1,8 @@
 /** Runs documented commands that add an admin token and sleep until the server has loaded it. */
-import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { ADMIN_TOKENS_POLL_MS } from '#startup/admin-tokens.js';
+import { Child } from '../fixtures/programs/child.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
 
 const WITHIN_MS = 60_000;
@@ -19,7 +18,7 @@ export async function runAcrossReload(
     throw new Error('The commands do not wait long enough for the token.');
   const [tokenFile = ''] = /\S+\/boss-token/.exec(script) ?? [];
   const waiting = script.replace(sleep, '&& read -r loaded');
-  const running = promisify(execFile)('sh', ['-ec', waiting], options);
+  const shell = new Child('sh', ['-ec', waiting], options);
   const isAccepted = async (): Promise<boolean> => {
     // Earlier requests would count as failed authentication.
     if (!serverLog().includes('Tokens reloaded.')) return false;
@@ -30,7 +29,11 @@ export async function runAcrossReload(
     return response.ok;
   };
   const resuming = eventually(isAccepted, WITHIN_MS, 'the new token').finally(() =>
-    running.child.stdin?.end('\n'),
+    shell.stdin.end('\n'),
   );
-  return (await Promise.all([running, resuming]))[0].stdout;
+  const running = shell.ended().then(({ code, out, err }) => {
+    if (code !== 0) throw new Error(`The commands failed: ${err}`);
+    return out;
+  });
+  return (await Promise.all([running, resuming]))[0];
 }

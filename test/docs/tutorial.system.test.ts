@@ -3,7 +3,6 @@
  * with the pages'. Addresses and secrets differ, and `caddy` and `claude` are simulated from the
  * files that Halos writes for them.
  */
-import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, request } from 'node:http';
@@ -11,7 +10,6 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { promisify } from 'node:util';
 import t from 'tap';
 import { avoidMidnight } from '../apps/halo/fixtures/midnight.js';
 import { call, streamOf } from '../fixtures/gateway/client.js';
@@ -21,6 +19,7 @@ import { Browser } from '../fixtures/http/browser.js';
 import { CLIENT_SECRET, IdentityProvider } from '../fixtures/http/identity-provider.js';
 import { containing, matches } from '../fixtures/match.js';
 import { startPostgres } from '../fixtures/postgres/server.js';
+import { Child, mustRun } from '../fixtures/programs/child.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
 import { programPath } from '../fixtures/programs/new-setup.js';
 import { shows } from './expected-output.js';
@@ -47,7 +46,7 @@ for (const name of ['halo', 'halod', 'halo-server', 'halo-verify']) {
 writeFileSync(join(server, 'key'), PROVIDER_KEY);
 const PATH = `${bin}:${dirname(process.execPath)}:${process.env['PATH']}`;
 
-let up: ChildProcess | undefined;
+let up: Child | undefined;
 let ready = { url: '', gatewayUrl: '' };
 let gatewayPaths: string[] = [];
 let isEnrolled = false;
@@ -100,9 +99,7 @@ function localized(text: string): string {
 /** Rejects if a command fails. */
 async function shell(script: string, cwd = setup, input?: string): Promise<string> {
   const env = { PATH, HOME: cwd === laptop ? laptop : server };
-  const running = promisify(execFile)('sh', ['-ec', script], { cwd, env, timeout: 100_000 });
-  running.child.stdin?.on('error', () => undefined).end(input);
-  return (await running).stdout;
+  return mustRun('sh', ['-ec', script], { cwd, env, timeout: 100_000, input });
 }
 
 async function init(script: string): Promise<void> {
@@ -116,20 +113,13 @@ async function init(script: string): Promise<void> {
 async function startHalos(script: string): Promise<void> {
   await stopHalos();
   const env = { PATH, HOME: server, HALO_LISTEN: '127.0.0.1:0' };
-  const child = spawn('sh', ['-c', `exec ${script.trim()} 2>&1`], { cwd: setup, env });
-  up = child;
-  let output = '';
-  child.stdout.on('data', (chunk) => {
-    output += chunk;
-  });
-  const isSettled = () => child.exitCode !== null || output.includes('Halos is ready.');
-  await eventually(isSettled, 2 * WITHIN_MS, 'halo up');
-  if (child.exitCode !== null) throw new Error(output);
+  up = new Child('sh', ['-c', `exec ${script.trim()} 2>&1`], { cwd: setup, env });
+  await up.printed(/Halos is ready\./, 2 * WITHIN_MS);
   ready = JSON.parse(read(setup, 'data/up.json'));
 }
 
 async function stopHalos(signal: NodeJS.Signals = 'SIGINT'): Promise<void> {
-  if (up?.kill(signal)) await once(up, 'close');
+  await up?.stop(signal);
 }
 
 /** Enrolls the laptop as the console's command does after downloading `halod`. */

@@ -1,11 +1,7 @@
-/** Runs the programs in `examples` against a development server, with the manual's commands. */
-import { execFile, spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 import t, { type Test } from 'tap';
 import { LARGEST_DELTA, VECTORS } from '../client/fixtures/kill-list-vectors.js';
 import { CHECKOUT_PATH } from '../docs/checkout-path.js';
@@ -13,6 +9,7 @@ import { writeFiles } from '../fixtures/hooks/starter.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
 import { startScripted } from '../fixtures/mocks/kill-list.js';
 import { freePort } from '../fixtures/postgres/server.js';
+import { mustRun, run, start } from '../fixtures/programs/child.js';
 import {
   eventually,
   HaloServer,
@@ -44,23 +41,19 @@ async function devSite(t: Test, ...options: string[]) {
   const server = await start();
   const env = { PATH: CHECKOUT_PATH, HALO_URL: server.url };
   const sh = async (script: string): Promise<string> =>
-    (await promisify(execFile)('sh', ['-ec', script], { cwd, env })).stdout.trim();
+    (await mustRun('sh', ['-ec', script], { cwd, env })).trim();
   return { cwd, server, start, sh };
 }
 
 function startExample(t: Test, name: string, cwd: string) {
   const program = `dist/examples/${name}.js`;
   t.ok(PAGE.includes(`\`node ${program}\``), 'the manual has this command');
-  const child = spawn(process.execPath, [join(ROOT, program)], { cwd, env: { PORT: '0' } });
-  t.teardown(() => child.kill('SIGKILL'));
+  const child = start(t, process.execPath, [join(ROOT, program)], { cwd, env: { PORT: '0' } });
   const lines: string[] = [];
   createInterface(child.stdout).on('line', (line) => lines.push(line));
   const printed = (text: string) =>
     eventually(() => lines.at(-1)?.includes(text) === true, READY_WITHIN_MS, text);
-  const stop = (signal: NodeJS.Signals) => {
-    child.kill(signal);
-    return once(child, 'close');
-  };
+  const stop = (signal: NodeJS.Signals) => child.stop(signal);
   return { lines, printed, stop };
 }
 
@@ -96,7 +89,7 @@ t.test('the gateway’s calls appear in halo spend, and a kill ends them', async
     await eventually(async () => (await gateway.outcome(key)) === '200 1', READY_WITHIN_MS);
   }
   const last = await gateway.call(key, 3);
-  t.strictSame(await gateway.stop('SIGINT'), [0, null]);
+  t.equal(await gateway.stop('SIGINT'), 0);
   t.equal(await last.text(), '1\n2\n3\n', 'Ctrl-C lets a call finish');
 });
 
@@ -137,16 +130,14 @@ for (const name of ['gateway', 'follower']) {
     const processes = async () => JSON.parse(await sh('halo gateway processes --json')).items;
     await example.printed(name === 'gateway' ? 'Listening on ' : '"killed":[]');
     await eventually(async () => (await processes()).length === 1, READY_WITHIN_MS, 'a process');
-    t.strictSame(await example.stop('SIGINT'), [0, null]);
+    t.equal(await example.stop('SIGINT'), 0);
     t.strictSame(await processes(), []);
     await sh(`halo gateway remove example-${name}`);
     const program = join(ROOT, `dist/examples/${name}.js`);
     const options = { cwd, env: { PORT: '0' }, timeout: READY_WITHIN_MS };
-    const failure = await promisify(execFile)(process.execPath, [program], options).catch(
-      (error) => error,
-    );
+    const failure = await run(process.execPath, [program], options);
     t.equal(failure.code, 1);
-    t.match(failure.stderr, /rejected the token in \.halos\/example-/);
+    t.match(failure.err, /rejected the token in \.halos\/example-/);
   });
 }
 

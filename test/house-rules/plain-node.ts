@@ -1,7 +1,7 @@
 /** House rules that keep tests on Node as it is shipped: no replaced functions, no V8 flags. */
-import { execFileSync } from 'node:child_process';
 import { isBuiltin } from 'node:module';
 import * as ts from 'typescript-native/ast';
+import { mustRunSync } from '../fixtures/programs/child.js';
 import {
   lineOf,
   parseUnit,
@@ -174,9 +174,7 @@ let v8Flags: ReadonlySet<string> | undefined;
 function isV8Flag(flag: string): boolean {
   v8Flags ??= new Set([
     ...ONE_WORD_FLAGS,
-    ...(execFileSync(process.execPath, ['--v8-options'], { encoding: 'utf8' }).match(
-      /(?<=^ {2})--\w+-[\w-]+/gm,
-    ) ?? []),
+    ...(mustRunSync(process.execPath, ['--v8-options']).match(/(?<=^ {2})--\w+-[\w-]+/gm) ?? []),
   ]);
   return v8Flags.has(flag) || v8Flags.has(flag.replace(/^--no-?/, '--'));
 }

@@ -6,10 +6,11 @@ import { bodyFor } from '../fixtures/gateway/replies.js';
 import { StandIn } from '../fixtures/gateway/stand-in.js';
 import type { TestDatabase, TestDatabases } from '../fixtures/postgres/database.js';
 import { freePort } from '../fixtures/postgres/server.js';
+import type { Child } from '../fixtures/programs/child.js';
 import { eventually, READY_WITHIN_MS } from '../fixtures/programs/halo-server.js';
 import { runInProcess } from '../fixtures/programs/run-in-process.js';
 import { Fault, waitFor } from './fault.js';
-import { Machine, type Running } from './machine.js';
+import { Machine } from './machine.js';
 import { DEFAULT_LIMIT_DOLLARS, type Model, USERS, userOf } from './model.js';
 
 export const DATA_DISK = 'halos/data';
@@ -62,7 +63,7 @@ export class Company {
   restoreOutput = '';
   private signingKey = '';
   private nextSigningKey = newSigningKey();
-  private server: Running | undefined;
+  private server: Child | undefined;
 
   private constructor(
     readonly model: Model,
@@ -147,9 +148,9 @@ export class Company {
         `--gateway-listen ${new URL(this.gatewayUrl).host} --metrics-listen 127.0.0.1:0`,
     );
     this.server = server;
-    const isSettled = () => server.hasEnded || server.output.includes('Halos is ready.');
+    const isSettled = () => server.exited || server.output.includes('Halos is ready.');
     await eventually(isSettled, READY_WITHIN_MS, 'the start');
-    if (server.hasEnded) throw new Fault('Halos does not start', server.output);
+    if (server.exited) throw new Fault('Halos does not start', server.output);
   }
 
   async stop(signal: NodeJS.Signals = 'SIGTERM'): Promise<void> {

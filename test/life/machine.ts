@@ -1,12 +1,7 @@
-/**
- * The company's machine: a scratch home, and a mount namespace in which its commands run. There, a
- * test can mount disks and fill them without privileges, and they vanish with the test.
- */
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Child, succeeds } from '../fixtures/programs/child.js';
 import { programPath } from '../fixtures/programs/new-setup.js';
 import { Fault } from './fault.js';
 
@@ -15,43 +10,18 @@ const PROGRAMS = ['halo', 'halod', 'halo-server', 'halo-verify'];
 const COMMAND_MS_MAX = 120_000;
 
 export function canMount(): boolean {
-  return spawnSync('unshare', ['-Urm', 'mount', '-t', 'tmpfs', 'none', tmpdir()]).status === 0;
-}
-
-export class Running {
-  /** Both output streams. */
-  output = '';
-  /** Resolves with the exit code. */
-  readonly ended: Promise<number | null>;
-
-  constructor(readonly child: ChildProcess) {
-    for (const stream of [child.stdout!, child.stderr!]) {
-      stream.setEncoding('utf8').on('data', (text) => {
-        this.output += text;
-      });
-    }
-    this.ended = once(child, 'close').then(([code]) => code);
-  }
-
-  get hasEnded(): boolean {
-    return this.child.exitCode !== null || this.child.signalCode !== null;
-  }
-
-  stop(signal: NodeJS.Signals): Promise<number | null> {
-    this.child.kill(signal);
-    return this.ended;
-  }
+  return succeeds('unshare', ['-Urm', 'mount', '-t', 'tmpfs', 'none', tmpdir()]);
 }
 
 export class Machine {
   readonly home = realpathSync(mkdtempSync(join(tmpdir(), 'halos-life-')));
   /** Keeps the namespace alive, until its input closes with this process at the latest. */
-  private readonly holder = new Running(spawn('unshare', ['-Urm', 'sh', '-c', 'echo; exec cat']));
-  private readonly started = new Set<Running>();
+  private readonly holder = new Child('unshare', ['-Urm', 'sh', '-c', 'echo ready; exec cat']);
+  private readonly started = new Set<Child>();
 
   static async boot(): Promise<Machine> {
     const machine = new Machine();
-    await once(machine.holder.child.stdout!, 'data');
+    await machine.holder.printed(/ready/);
     mkdirSync(join(machine.home, 'bin'));
     for (const name of PROGRAMS) {
       const script = `#!/bin/sh\nexec '${process.execPath}' '${programPath(name)}' "$@"\n`;
@@ -61,23 +31,22 @@ export class Machine {
   }
 
   /** Starts a shell command in the home directory. Begin it with `exec` to signal the program. */
-  start(command: string, input = ''): Running {
+  start(command: string, input = ''): Child {
     const { home } = this;
-    const enter = ['-t', String(this.holder.child.pid), '-U', '-m', '--preserve-credentials'];
+    const enter = ['-t', String(this.holder.pid), '-U', '-m', '--preserve-credentials'];
     const env = { HOME: home, PATH: `${home}/bin:${process.env['PATH']}` };
     // The program dies with this process, however that ends.
     const shell = ['setpriv', '--pdeathsig', 'KILL', 'sh', '-c', `cd && umask 077 && ${command}`];
-    const running = new Running(spawn('nsenter', [...enter, ...shell], { env }));
-    running.child.stdin!.on('error', () => undefined).end(input);
+    const running = new Child('nsenter', [...enter, ...shell], { env, input });
     this.started.add(running);
-    void running.ended.then(() => this.started.delete(running));
+    void running.ended().then(() => this.started.delete(running));
     return running;
   }
 
   async run(command: string, input = ''): Promise<{ code: number | null; output: string }> {
     const running = this.start(command, input);
-    const limit = setTimeout(() => running.child.kill('SIGKILL'), COMMAND_MS_MAX);
-    const code = await running.ended.finally(() => clearTimeout(limit));
+    const limit = setTimeout(() => running.stop('SIGKILL'), COMMAND_MS_MAX);
+    const { code } = await running.ended().finally(() => clearTimeout(limit));
     return { code, output: running.output };
   }
 

@@ -95,7 +95,7 @@ async function interrupt({ machine }: Company, command: string): Promise<void> {
   const listing = () => machine.must(`ls -A ${DATA_DISK}`);
   const before = await listing();
   const running = machine.start(`exec ${command}`);
-  while (!running.hasEnded && (await listing()) === before) await pause(10);
+  while (!running.exited && (await listing()) === before) await pause(10);
   await running.stop('SIGKILL');
 }
 

@@ -1,17 +1,17 @@
-import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { parseLoadOptions } from '#load/harness/options.js';
 import { PROFILES } from '#load/harness/profile-list.js';
 import { containing, matches } from '../fixtures/match.js';
+import { runSync } from '../fixtures/programs/child.js';
 
 const PARSER = fileURLToPath(new URL('./fixtures/parse-options.js', import.meta.url));
 
 /** Parses the command lines in one child process, and returns what each one printed. */
 function parseInChild(...lines: string[]): { result: unknown; output: string }[] {
-  const { stdout, stderr } = spawnSync(process.execPath, [PARSER, ...lines], { encoding: 'utf8' });
-  const out = stdout.split('\0');
-  const err = stderr.split('\0');
+  const ended = runSync(process.execPath, [PARSER, ...lines]);
+  const out = ended.out.split('\0');
+  const err = ended.err.split('\0');
   return lines.map((_, at) => ({
     result: JSON.parse(out[2 * at + 1]!),
     output: `${out[2 * at]}${err[at]}`,

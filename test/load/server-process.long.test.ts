@@ -1,10 +1,9 @@
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import t, { type Test } from 'tap';
 import { ServerProcess, type ServerSpec } from '#load/servers/server-process.js';
+import { start } from '../fixtures/programs/child.js';
 
 /** A program that writes its environment to its ready file, then runs `then`. */
 function program(then: string): string {
@@ -100,11 +99,10 @@ t.test('no server outlives the run, even if the run gets SIGKILL', async (t) => 
        console.log(server.ready.pid);
        setInterval(() => {}, 1000);`,
     );
-    const run = spawn(process.execPath, [runner], { stdio: ['ignore', 'pipe', 'inherit'] });
-    const pid = Number(String((await once(run.stdout, 'data'))[0]));
+    const run = start(t, process.execPath, [runner], { stdio: ['ignore', 'pipe', 'inherit'] });
+    const pid = Number((await run.printed(/\d+/))[0]);
     t.ok(isAlive(pid));
-    run.kill(signal);
-    await once(run, 'exit');
+    await run.stop(signal);
     await until(() => !isAlive(pid));
     t.pass(`gone after ${signal}`);
   }

@@ -1,6 +1,5 @@
 /** Reading a policy directory: regular files only, within size limits. */
 
-import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
@@ -14,6 +13,7 @@ import { checkPolicy } from '#policy/validation/check-policy.js';
 import { reported } from '#policy/verdict.js';
 import { matches, rejectsWith } from '../fixtures/match.js';
 import { policyFiles } from '../fixtures/policy-files.js';
+import { mustRunSync } from '../fixtures/programs/child.js';
 
 function directory(t: Test): string {
   const files = Object.fromEntries(policyFiles().map(({ name, text }) => [name, text]));
@@ -39,7 +39,7 @@ t.test('only regular files are read, and others with policy names are rejected',
   await refused(/^odd\.cedar is a symbolic link/);
   mkdirSync(odd);
   await refused(/^odd\.cedar is not a regular file/);
-  execFileSync('mkfifo', [odd]);
+  mustRunSync('mkfifo', [odd]);
   await refused(/^odd\.cedar is not a regular file/);
   t.equal((await readPolicyDirectory(policy)).length, 3);
 });

@@ -1,5 +1,4 @@
 /** Compiled code is cached only where no other user can replace it. */
-import { execFile } from 'node:child_process';
 import {
   chmodSync,
   cpSync,
@@ -14,9 +13,9 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 import t, { type Test } from 'tap';
 import { createPrivateFolder } from '#runtime/compile-cache.js';
+import { mustRun } from '../fixtures/programs/child.js';
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
 const USER = process.geteuid!();
@@ -38,7 +37,7 @@ function installation(t: Test) {
   const args = [join(root, 'dist/src/cli/halo.js'), '--help'];
   return {
     cache,
-    help: async () => (await promisify(execFile)(process.execPath, args, { env: {} })).stdout,
+    help: () => mustRun(process.execPath, args, { env: {} }),
     cachedFiles: () =>
       (existsSync(cache) ? readdirSync(cache) : []).flatMap((version) =>
         readdirSync(join(cache, version)).map((name) => join(cache, version, name)),

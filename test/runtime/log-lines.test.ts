@@ -1,5 +1,3 @@
-import { execFileSync, spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { closeSync, constants, openSync, readSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -8,6 +6,7 @@ import { LogLines } from '#runtime/log/log-lines.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { keepAlive } from '../fixtures/keep-alive.js';
 import { matches } from '../fixtures/match.js';
+import { mustRunSync, start } from '../fixtures/programs/child.js';
 import { until } from '../fixtures/replicas/toy-actor.js';
 
 keepAlive(t);
@@ -106,20 +105,15 @@ t.test('a flush waits for an active reader, but only briefly for a stalled one',
 
 t.test('a process with an unread pipe runs to the end with its first lines intact', async (t) => {
   const path = join(t.testdir(), 'pipe');
-  execFileSync('mkfifo', [path]);
+  mustRunSync('mkfifo', [path]);
   // Opened read-write, a pipe opens immediately and stays open without a reader.
   const pipe = openSync(path, constants.O_RDWR);
   t.teardown(() => closeSync(pipe));
   const program = fileURLToPath(new URL('./fixtures/log-writer.js', import.meta.url));
-  const child = spawn(process.execPath, [program], { stdio: ['ignore', pipe, 'pipe'] });
-  t.teardown(() => child.kill('SIGKILL'));
-  let childOutput = '';
-  child.stderr?.on('data', (chunk: Buffer) => {
-    childOutput += chunk.toString();
-  });
-  const [code] = await once(child, 'close');
+  const child = start(t, process.execPath, [program], { stdio: ['ignore', pipe, 'pipe'] });
+  const { code, err } = await child.ended();
   t.equal(code, 5);
-  const dropped = Number(/^dropped (\d+) of 8000\n$/.exec(childOutput)?.[1]);
+  const dropped = Number(/^dropped (\d+) of 8000\n$/.exec(err)?.[1]);
   t.ok(dropped > 5_000 && dropped < 8_000, `${dropped} of two threads, counted together`);
   const bytes = Buffer.alloc(4_096);
   const first = bytes.subarray(0, readSync(pipe, bytes)).toString();

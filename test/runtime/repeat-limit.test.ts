@@ -1,9 +1,9 @@
 /** Repeated warnings and errors are rate-limited, and their number is still reported. */
-import { execFileSync } from 'node:child_process';
 import t from 'tap';
 import type { LogFields } from '#runtime/log/log.js';
 import { RepeatLimit } from '#runtime/log/repeat-limit.js';
 import { matches } from '../fixtures/match.js';
+import { mustRunSync } from '../fixtures/programs/child.js';
 import { SimulatedClock } from '../simulation/simulated-clock.js';
 
 t.test('each minute logs five identical lines, fifty similar ones, then a count', async (t) => {
@@ -35,9 +35,7 @@ t.test('the logger limits warnings and errors, and reports the count at exit', a
     const log = openLog('main', 'info');
     for (const level of ['info', 'warn', 'error'])
       for (let n = 0; n < 20; n++) log[level]({}, 'Again.');`;
-  const output = execFileSync(process.execPath, ['--input-type=module', '--eval', program], {
-    encoding: 'utf8',
-  });
+  const output = mustRunSync(process.execPath, ['--input-type=module', '--eval', program]);
   const lines = output
     .trim()
     .split('\n')

@@ -1,5 +1,5 @@
-import { execFileSync } from 'node:child_process';
 import t from 'tap';
+import { mustRunSync } from '../fixtures/programs/child.js';
 
 const CLOCK = new URL('../../src/runtime/time/clock.js', import.meta.url).href;
 
@@ -10,5 +10,5 @@ t.test('a timer whose deadline has passed runs without a warning', async (t) => 
     process.on('warning', ({ name }) => console.log(name));
     systemClock.schedule(() => clearInterval(alive), -0.01);`;
   const args = ['--input-type=module', '--eval', script];
-  t.equal(execFileSync(process.execPath, args, { encoding: 'utf8' }), '');
+  t.equal(mustRunSync(process.execPath, args), '');
 });

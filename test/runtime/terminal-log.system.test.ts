@@ -1,8 +1,8 @@
 /** The log format follows standard output. `script` from util-linux provides the terminal. */
-import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import t from 'tap';
 import { matches } from '../fixtures/match.js';
+import { runSync, succeeds } from '../fixtures/programs/child.js';
 
 const MODULE = new URL('../../src/runtime/log/pino-log.js', import.meta.url).href;
 const PROGRAM = `
@@ -11,7 +11,7 @@ import { openLog } from ${JSON.stringify(MODULE)};
 openLog(isMainThread ? 'main' : 'worker', 'info').info({ count: 1 }, 'Started.');
 if (isMainThread) new Worker(new URL(import.meta.url));
 `;
-const hasScript = spawnSync('script', ['--version']).status === 0;
+const hasScript = succeeds('script', ['--version']);
 const options = hasScript || process.env['CI'] === 'true' ? {} : { skip: 'script is missing' };
 
 t.test('every thread logs text to a terminal and JSON to a pipe', options, async (t) => {
@@ -19,7 +19,7 @@ t.test('every thread logs text to a terminal and JSON to a pipe', options, async
   const lines = (command: string): string[] => {
     const args = ['--quiet', '--command', command, join(cwd, 'transcript')];
     const env = { ...process.env, NODE: process.execPath, SHELL: '/bin/sh' };
-    return spawnSync('script', args, { cwd, env, encoding: 'utf8' }).stdout.trim().split(/\r?\n/);
+    return runSync('script', args, { cwd, env }).out.trim().split(/\r?\n/);
   };
   matches(t, lines('"$NODE" log.mjs'), [
     /^[\d:.]+Z INFO {2}Started\. thread=main count=1$/,

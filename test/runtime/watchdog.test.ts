@@ -1,4 +1,3 @@
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import type { Worker } from 'node:worker_threads';
@@ -7,22 +6,19 @@ import { silentLog } from '#runtime/log/log.js';
 import { Watchdog } from '#runtime/threads/watchdog.js';
 import { systemClock } from '#runtime/time/clock.js';
 import { matches } from '../fixtures/match.js';
+import { start } from '../fixtures/programs/child.js';
 
 const PROGRAM = fileURLToPath(new URL('./fixtures/held-process.js', import.meta.url));
 /** The fixture's processes end within three seconds; a busy machine may take longer. */
 const ENDS_WITHIN_MS = 30_000;
 
 async function run(t: Test, how: string): Promise<{ ended: unknown; output: string }> {
-  const child = spawn(process.execPath, [PROGRAM, how], { stdio: ['ignore', 'pipe', 'inherit'] });
-  const late = setTimeout(() => child.kill('SIGTERM'), ENDS_WITHIN_MS);
-  t.teardown(() => child.kill('SIGKILL'));
-  let output = '';
-  child.stdout?.on('data', (chunk: Buffer) => {
-    output += chunk.toString();
+  const child = start(t, process.execPath, [PROGRAM, how], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+    timeout: ENDS_WITHIN_MS,
   });
-  const [code, signal] = await once(child, 'close');
-  clearTimeout(late);
-  return { ended: code ?? signal, output };
+  const { out } = await child.ended();
+  return { ended: child.status, output: out };
 }
 
 t.test('a process that blocks during shutdown is killed at its deadline', async (t) => {

@@ -3,12 +3,12 @@
  * fails: `node dist/test/simulation/prove.js [--seeds 400] [words of a name]`. Exits with code 1 if
  * a mutation goes undetected.
  */
-import { spawnSync } from 'node:child_process';
 import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
+import { runSync } from '../fixtures/programs/child.js';
 import { MUTATIONS, type Mutation } from './mutations.js';
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
@@ -32,11 +32,9 @@ function firstFailure(mutation: Mutation): string | undefined {
     const program = join(folder, 'dist/test/simulation/run.js');
     const answersOnly = values['answers-only'] ? ['--answers-only'] : [];
     const options = ['--seeds', values.seeds, '--first', ...answersOnly];
-    const { stdout, status } = spawnSync(process.execPath, [program, ...options], {
-      encoding: 'utf8',
-    });
-    if (status === 0) return undefined;
-    return stdout.split('\n').find((line) => line.startsWith('seed ')) ?? `it ended with ${status}`;
+    const { out, code } = runSync(process.execPath, [program, ...options]);
+    if (code === 0) return undefined;
+    return out.split('\n').find((line) => line.startsWith('seed ')) ?? `it ended with ${code}`;
   } finally {
     rmSync(folder, { recursive: true });
   }

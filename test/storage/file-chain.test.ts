@@ -1,5 +1,4 @@
 /** The file backend writes audit records in their commit's log line, and then to segments. */
-import { execFileSync } from 'node:child_process';
 import {
   appendFileSync,
   mkdirSync,
@@ -22,6 +21,7 @@ import { ChainSegments } from '#storage/file/chain/chain-segments.js';
 import type { Store } from '#storage/store.js';
 import { rejectsWith } from '../fixtures/match.js';
 import { codeOf, until } from '../fixtures/postgres/stores.js';
+import { mustRunSync } from '../fixtures/programs/child.js';
 import {
   type EvidenceParts,
   evidenceParts,
@@ -260,7 +260,7 @@ t.test('a hard-linked copy and its original never write to each other’s files'
     await opened.close();
     const torn = join(live, 'chain', segments(live).at(-1) ?? '');
     appendFileSync(torn, '{"torn');
-    execFileSync('cp', [links, live, copy]);
+    mustRunSync('cp', [links, live, copy]);
     const tried = open(copy);
     t.match(readFileSync(torn, 'utf8'), /torn$/, 'repairing the copy leaves the original');
     const both = [open(live), tried];
@@ -279,7 +279,7 @@ t.test('a hard-linked copy and its original never write to each other’s files'
   const store = running.connect();
   await record(store);
   const before = await head(running);
-  execFileSync('cp', ['-al', live, copy]);
+  mustRunSync('cp', ['-al', live, copy]);
   await record(store, 5);
   const backup = open(copy);
   t.equal(await head(backup), before, 'the copy stays as it was');

@@ -1,4 +1,3 @@
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { linkSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
@@ -12,6 +11,7 @@ import { systemRandom } from '#runtime/random.js';
 import { startStorageThread } from '#storage/file/client/storage-thread.js';
 import { lockDirectory } from '#storage/file/directory/directory-lock.js';
 import { rejectsWith } from '../fixtures/match.js';
+import { Child, succeeds } from '../fixtures/programs/child.js';
 
 const CONTENDER = fileURLToPath(new URL('./fixtures/file-lock-contender.js', import.meta.url));
 const CONTENDERS = 20;
@@ -20,17 +20,15 @@ const seedBase = Number(process.env['SEED'] ?? Math.floor(Math.random() * 1e9));
 
 /** A child process that contends for the directory lock on command. */
 class Contender {
-  readonly child: ChildProcess;
+  readonly child: Child;
   private readonly lines: AsyncIterableIterator<string>;
 
   constructor(dataDir: string, seed = '', prefix: readonly string[] = []) {
     const [command = process.execPath, ...rest] = [...prefix, process.execPath];
-    this.child = spawn(command, [...rest, CONTENDER, dataDir, seed], {
+    this.child = new Child(command, [...rest, CONTENDER, dataDir, seed], {
       stdio: ['pipe', 'pipe', 'inherit'],
     });
-    const input = this.child.stdout;
-    if (input === null) throw new Error('no standard output');
-    this.lines = createInterface({ input })[Symbol.asyncIterator]();
+    this.lines = createInterface({ input: this.child.stdout })[Symbol.asyncIterator]();
   }
 
   async line(): Promise<string> {
@@ -39,16 +37,12 @@ class Contender {
   }
 
   async contend(): Promise<string> {
-    this.child.stdin?.write('go\n');
+    this.child.stdin.write('go\n');
     return this.line();
   }
 
   async end(signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
-    if (this.child.exitCode !== null || this.child.signalCode !== null) return;
-    // This waits for `close`, because the process that `unshare` has started outlives it briefly.
-    const closed = once(this.child, 'close');
-    this.child.kill(signal);
-    await closed;
+    await this.child.stop(signal);
   }
 }
 
@@ -106,16 +100,16 @@ t.test('a paused holder keeps the lock against any number of contenders', async 
   const holder = new Contender(dataDir);
   await holder.line();
   t.equal(await holder.contend(), 'held');
-  holder.child.kill('SIGSTOP');
+  holder.child.signal('SIGSTOP');
   t.teardown(() => holder.end());
   for (let i = 0; i < 3; i += 1) t.equal(await outcome(dataDir), 'directory_held');
-  holder.child.kill('SIGCONT');
+  holder.child.signal('SIGCONT');
   t.equal(await outcome(dataDir), 'directory_held');
 });
 
 t.test('the lock does not depend on process IDs or network namespaces', async (t) => {
   const unshare = ['unshare', '--pid', '--fork', '--kill-child', '--net'];
-  if (spawnSync(unshare[0] ?? '', [...unshare.slice(1), 'true']).status !== 0) {
+  if (!succeeds(unshare[0] ?? '', [...unshare.slice(1), 'true'])) {
     t.pass('namespaces', { skip: 'this user cannot create PID and network namespaces' });
     return;
   }

@@ -1,4 +1,3 @@
-import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, rmdirSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,6 +7,7 @@ import { systemClock } from '#runtime/time/clock.js';
 import { FileStore } from '#storage/file/client/file-store.js';
 import { startStorageThread } from '#storage/file/client/storage-thread.js';
 import { rejectsWith } from '../fixtures/match.js';
+import { runSync, succeeds } from '../fixtures/programs/child.js';
 import { openPatiently } from '../fixtures/replicas/file-patient-store.js';
 import { body, codeOf, unkeyed, View } from './contract/view.js';
 
@@ -184,14 +184,14 @@ t.test('a failed snapshot sync stops all writes, like any failed sync', async (t
 
 t.test('a real full file system rejects commits, then accepts them again', async (t) => {
   const mountPoint = mkdtempSync(join(tmpdir(), 'halos-full-'));
-  const mounted = spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=256k', 'none', mountPoint]);
-  if (mounted.status !== 0) {
+  const isMounted = succeeds('mount', ['-t', 'tmpfs', '-o', 'size=256k', 'none', mountPoint]);
+  if (!isMounted) {
     rmdirSync(mountPoint);
     t.pass('a full file system', { skip: 'this user cannot mount a tmpfs' });
     return;
   }
   t.teardown(() => {
-    spawnSync('umount', [mountPoint]);
+    runSync('umount', [mountPoint]);
     rmdirSync(mountPoint);
   });
   const dataDir = join(mountPoint, 'data');

@@ -1,5 +1,4 @@
 /** Atomic file replacement, for each kind of existing target. */
-import { execFileSync } from 'node:child_process';
 import {
   closeSync,
   constants,
@@ -15,6 +14,7 @@ import { join } from 'node:path';
 import t from 'tap';
 import { removeReplaced, replaceFile } from '#runtime/files/atomic-file.js';
 import { rejectsWith } from '../fixtures/match.js';
+import { mustRunSync } from '../fixtures/programs/child.js';
 import { appliesHere } from '../fixtures/restricted.js';
 
 async function write(path: string, text: string): Promise<void> {
@@ -52,7 +52,7 @@ t.test('a link to an open descriptor is written to directly', async (t) => {
 t.test('a pipe is written to directly, and a folder is rejected', async (t) => {
   const folder = t.testdir();
   const pipe = join(folder, 'pipe');
-  execFileSync('mkfifo', [pipe]);
+  mustRunSync('mkfifo', [pipe]);
   const impatient = replaceFile(pipe, 0o600, constants.O_NONBLOCK);
   await rejectsWith(t, impatient, { code: 'ENXIO' }, 'no reader');
   const read = readFile(pipe, 'utf8');

@@ -1,5 +1,4 @@
 /** Importing a stopped file backend into PostgreSQL preserves its rows. */
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
@@ -12,6 +11,7 @@ import type { Store, StoredRecord } from '#storage/store.js';
 import { TcpProxy } from '../fixtures/http/tcp-proxy.js';
 import { openDatabases } from '../fixtures/postgres/database.js';
 import { codeOf, openStore, until } from '../fixtures/postgres/stores.js';
+import { start } from '../fixtures/programs/child.js';
 import { openInProcess } from '../fixtures/replicas/file-store-in-process.js';
 import { makeStoppedDirectory } from '../fixtures/stopped-directory.js';
 
@@ -183,15 +183,13 @@ t.test('an import that is killed leaves everything or nothing', async (t) => {
   const program = fileURLToPath(new URL('./fixtures/importer.js', import.meta.url));
   let isComplete = false;
   for (let steps = 1; !isComplete; steps += 2) {
-    const importer = spawn(process.execPath, [program, dataDir, url]);
-    const ended = once(importer, 'exit');
+    const importer = start(t, process.execPath, [program, dataDir, url]);
     for (let step = 1; step <= steps && !isComplete; step += 1) {
-      const [output] = (await once(importer.stdout, 'data')) as [Buffer];
-      isComplete = output.toString().endsWith('!');
+      const [output] = (await once(importer.stdout, 'data')) as [string];
+      isComplete = output.endsWith('!');
       if (step < steps) importer.stdin.write('.');
     }
-    importer.kill('SIGKILL');
-    await ended;
+    await importer.stop('SIGKILL');
     if (isComplete) t.ok(steps > 5, `killed at every second step of ${steps}`);
     else await requireImportable({ url }, source);
   }

@@ -1,5 +1,4 @@
 /** The dump and restore commands of the manual, run around an upgrade. */
-import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import t from 'tap';
 import { check, migrate } from '#storage/postgres/migration/migrate.js';
@@ -9,6 +8,7 @@ import { matches, rejectsWith } from '../fixtures/match.js';
 import { findPostgres, SUPERUSER } from '../fixtures/postgres/binaries.js';
 import { startCluster } from '../fixtures/postgres/database.js';
 import { hasPostgres } from '../fixtures/postgres/installations.js';
+import { mustRunSync } from '../fixtures/programs/child.js';
 
 const PAGE = readFileSync(
   new URL('../../../docs/operations/restore-a-database.md', import.meta.url),
@@ -29,7 +29,7 @@ t.test('a dump from before an upgrade is restored, and can be upgraded again', a
   };
   const cwd = t.testdir();
   const run = (command = ''): void => {
-    execFileSync('/bin/sh', ['-c', command.replace(/\bhalos$/, name)], { cwd, env });
+    mustRunSync('/bin/sh', ['-c', command.replace(/\bhalos$/, name)], { cwd, env });
   };
   const [dump, restore] = (/^pg_dump [^`]+/m.exec(PAGE)?.[0] ?? '')
     .replaceAll('\\\n', '')

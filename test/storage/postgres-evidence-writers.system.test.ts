@@ -1,6 +1,3 @@
-/** Writers number events without gaps, and acknowledged events are chained once despite crashes. */
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import t, { type Test } from 'tap';
@@ -12,6 +9,7 @@ import { matches } from '../fixtures/match.js';
 import { openDatabases } from '../fixtures/postgres/database.js';
 import { hasPgbouncer, startPgbouncer } from '../fixtures/postgres/pgbouncer.js';
 import { codeOf, openStore, until } from '../fixtures/postgres/stores.js';
+import { Child } from '../fixtures/programs/child.js';
 import { READY_WITHIN_MS } from '../fixtures/programs/halo-server.js';
 import { putValue } from '../fixtures/stored-values.js';
 import { contend } from './contract/view.js';
@@ -121,7 +119,7 @@ t.test('concurrent units of work use separate writers', async (t) => {
 });
 
 interface Replica {
-  readonly child: ChildProcess;
+  readonly child: Child;
   readonly acknowledged: string[];
   readonly complaints: string[];
 }
@@ -134,7 +132,10 @@ function startReplica(one: EvidenceDatabase, url: string, pooled: boolean): Repl
     TEST_SIGNING_KEY: one.pem,
     TEST_POOLED: pooled ? 'yes' : 'no',
   };
-  const child = spawn(process.execPath, [program], { stdio: ['ignore', 'pipe', 'inherit'], env });
+  const child = new Child(process.execPath, [program], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+    env,
+  });
   const replica: Replica = { child, acknowledged: [], complaints: [] };
   // A truncated line is not an acknowledgment.
   createInterface({ input: child.stdout }).on('line', (line) => {
@@ -144,12 +145,7 @@ function startReplica(one: EvidenceDatabase, url: string, pooled: boolean): Repl
   return replica;
 }
 
-async function kill({ child }: Replica): Promise<void> {
-  if (child.exitCode !== null || child.signalCode !== null) return;
-  const ended = once(child, 'close');
-  child.kill('SIGKILL');
-  await ended;
-}
+const kill = ({ child }: Replica) => child.stop('SIGKILL');
 
 /** Kills random processes one after another, and replaces them. Stops the pooler at the end. */
 async function killInTurn(

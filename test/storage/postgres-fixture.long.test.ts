@@ -1,5 +1,4 @@
 /** The PostgreSQL of the tests starts anywhere, and never outlives the process that started it. */
-import { type ChildProcess, spawn } from 'node:child_process';
 import { chmodSync, existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
@@ -7,9 +6,10 @@ import pg from 'pg';
 import t, { type Test } from 'tap';
 import { openDatabases, SHARED_PORT, startCluster } from '../fixtures/postgres/database.js';
 import { until } from '../fixtures/postgres/stores.js';
+import { type Child, start } from '../fixtures/programs/child.js';
 
 interface Holder {
-  readonly process: ChildProcess;
+  readonly process: Child;
   readonly pid: number;
   readonly dataDir: string;
   readonly url: string;
@@ -18,11 +18,10 @@ interface Holder {
 const HOLDER = fileURLToPath(new URL('./fixtures/postgres-holder.js', import.meta.url));
 
 async function startHolder(t: Test, environment: NodeJS.ProcessEnv = {}): Promise<Holder> {
-  const child = spawn(process.execPath, [HOLDER], {
+  const child = start(t, process.execPath, [HOLDER], {
     env: { ...process.env, ...environment },
     stdio: ['ignore', 'pipe', 'inherit'],
   });
-  t.teardown(() => child.kill('SIGKILL'));
   const { value } = await createInterface({ input: child.stdout })[Symbol.asyncIterator]().next();
   return { process: child, ...(JSON.parse(value!) as Omit<Holder, 'process'>) };
 }
@@ -46,7 +45,7 @@ function freshFolder(t: Test, mode: number): string {
 t.test('a server ends with the process that started it, even by SIGKILL', async (t) => {
   const holder = await startHolder(t);
   t.ok(lives(holder.pid));
-  holder.process.kill('SIGKILL');
+  holder.process.signal('SIGKILL');
   await until('the server has ended', () => !lives(holder.pid));
   await until('its data are gone', () => !existsSync(holder.dataDir));
 });
@@ -61,7 +60,7 @@ t.test('processes that need the binaries concurrently on a new machine all get t
     await client.end();
   }
   for (const holder of holders) {
-    holder.process.kill('SIGKILL');
+    holder.process.signal('SIGKILL');
     await until('its data are gone', () => !existsSync(holder.dataDir));
   }
   const [cache = ''] = readdirSync(TMPDIR);
@@ -77,7 +76,7 @@ t.test('the fixture works with a temporary folder that only this user may enter'
   const TMPDIR = freshFolder(t, 0o700);
   const holder = await startHolder(t, { TMPDIR, HOME: TMPDIR });
   t.ok(lives(holder.pid));
-  holder.process.kill('SIGKILL');
+  holder.process.signal('SIGKILL');
   await until('its data are gone', () => !existsSync(holder.dataDir));
 });
 

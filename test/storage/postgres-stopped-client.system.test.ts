@@ -1,6 +1,3 @@
-/** A client that is paused while it holds a lock does not block the others. */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
@@ -12,6 +9,7 @@ import { openDatabases } from '../fixtures/postgres/database.js';
 import { holdLocks } from '../fixtures/postgres/held-locks.js';
 import { hasPgbouncer, startPgbouncer } from '../fixtures/postgres/pgbouncer.js';
 import { codeOf, openStore, streamLocks, timed, until } from '../fixtures/postgres/stores.js';
+import { start } from '../fixtures/programs/child.js';
 import { quickEnough } from '../fixtures/quick-enough.js';
 import { body, unkeyed, View } from './contract/view.js';
 
@@ -31,17 +29,17 @@ t.test('a process paused during a commit loses the lock and writes nothing', asy
   const { url } = await cluster.database();
   const view = await View.replay(openStore(t, url), ['a']);
   const program = fileURLToPath(new URL('./fixtures/stopped-writer.js', import.meta.url));
-  const child = spawn(process.execPath, [program, url], { stdio: ['ignore', 'pipe', 'inherit'] });
-  t.teardown(() => child.kill('SIGKILL'));
+  const child = start(t, process.execPath, [program, url], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
   t.equal((await lines.next()).value, 'locked');
   const { ms, code } = await timed(() => view.append(unkeyed('a', 'mine')));
   t.equal(code, undefined);
   t.ok(ms < FREE_WITHIN_MS, `waited ${Math.round(ms)} ms`);
-  const ended = once(child, 'exit');
-  child.kill('SIGCONT');
+  child.signal('SIGCONT');
   t.equal((await lines.next()).value, 'store_unavailable', 'its unit of work rolled back');
-  await ended;
+  await child.ended();
   await view.catchUp();
   t.strictSame(view.bodies('a'), [body('mine')]);
 });

@@ -1,6 +1,5 @@
 /** The file and webhook sinks: their output and errors. */
 
-import { execFileSync } from 'node:child_process';
 import { createHmac } from 'node:crypto';
 import {
   appendFileSync,
@@ -30,6 +29,7 @@ import { ChainBuilder } from '../../fixtures/audit/chains.js';
 import { selfSigned } from '../../fixtures/http/certificate.js';
 import { matches, rejectsWith } from '../../fixtures/match.js';
 import { WebhookReceiver } from '../../fixtures/mocks/webhook-receiver.js';
+import { mustRunSync } from '../../fixtures/programs/child.js';
 import { eventually } from '../../fixtures/programs/halo-server.js';
 
 const EPOCH = '0123456789abcdef';
@@ -109,7 +109,7 @@ t.test('a complete last line is kept even without its line feed', async (t) => {
     t.equal(readFileSync(path, 'utf8'), `${text(0, 9)}${last}\n${text(11, 14)}`);
   }
   const pipe = join(t.testdir(), 'pipe');
-  execFileSync('mkfifo', [pipe]);
+  mustRunSync('mkfifo', [pipe]);
   await rejectsWith(t, fileSink(t, pipe).deliver(batch(0, 4), open), { code: 'sink_no_file' });
 });
 

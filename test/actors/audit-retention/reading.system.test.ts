@@ -1,5 +1,4 @@
 /** Searches and exports of a year whose records are in archives. */
-import { spawnSync } from 'node:child_process';
 import { chmodSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
@@ -8,6 +7,7 @@ import { runHalo } from '#apps/halo/program.js';
 import { writeArchivedLog } from '../../fixtures/audit/archived-log.js';
 import { publicHexOf, TEST_KEYS } from '../../fixtures/audit/chains.js';
 import { containing, matches } from '../../fixtures/match.js';
+import { start } from '../../fixtures/programs/child.js';
 import { HaloServer, newInstallation } from '../../fixtures/programs/halo-server.js';
 import { runInProcess } from '../../fixtures/programs/run-in-process.js';
 
@@ -160,6 +160,7 @@ t.test('Ctrl-C ends an export without an error message, and leaves no file', asy
   const command = import.meta.resolve('#actors/audit-chain/cli/export-command.js');
   const options = { cwd: t.testdir(), timeout: 30_000 };
   const args = ['--input-type=module', '--eval', script, command];
-  const { signal, stderr } = spawnSync(process.execPath, args, options);
-  t.strictSame([signal, String(stderr), readdirSync(options.cwd)], ['SIGINT', '', []]);
+  const child = start(t, process.execPath, args, options);
+  const { err } = await child.ended();
+  t.strictSame([child.status, err, readdirSync(options.cwd)], ['SIGINT', '', []]);
 });

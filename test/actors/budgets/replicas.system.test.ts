@@ -1,11 +1,9 @@
-/** Budgets of three server processes on one PostgreSQL. Each test has subjects of its own. */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { keepAlive } from '../../fixtures/keep-alive.js';
 import { matches } from '../../fixtures/match.js';
 import { holdLocks } from '../../fixtures/postgres/held-locks.js';
+import { start } from '../../fixtures/programs/child.js';
 import { startHaloCluster } from '../../fixtures/programs/halo-cluster.js';
 import {
   afterOutage,
@@ -142,12 +140,10 @@ t.test('a limit lowered under load applies on every replica immediately', async 
 
 t.test('a gateway killed with an open hold stays charged', async (t) => {
   const subject = 'killed';
-  const gateway = spawn(process.execPath, [GATEWAY, first.url, token, subject]);
-  t.teardown(() => gateway.kill('SIGKILL'));
-  const { id, allowed, expiresAt } = JSON.parse(String(await once(gateway.stdout, 'data')));
+  const gateway = start(t, process.execPath, [GATEWAY, first.url, token, subject]);
+  const { id, allowed, expiresAt } = JSON.parse((await gateway.printed(/^\{.*\}/m))[0]);
   t.ok(allowed);
-  gateway.kill('SIGKILL');
-  t.strictSame(await once(gateway, 'exit'), [null, 'SIGKILL']);
+  t.equal(await gateway.stop('SIGKILL'), 'SIGKILL');
   await eventually(() => Date.now() > Date.parse(expiresAt) + 1, 5_000, 'the expiry');
   matches(t, await hold(1, subject, 'ten'), { allowed: false, refusedBy: [{ used: 10 }] });
   const other = await first.createGateway('other');

@@ -1,11 +1,11 @@
 /** Onboarding and offboarding through the API, and what an auditor finds afterward. */
-import { spawnSync } from 'node:child_process';
 import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { editOf } from '#actors/edits/file-edits.js';
 import { runHalo } from '#apps/halo/program.js';
 import { containing, matches } from '../../fixtures/match.js';
+import { runSync } from '../../fixtures/programs/child.js';
 import { eventually } from '../../fixtures/programs/halo-server.js';
 import { NewSetup } from '../../fixtures/programs/new-setup.js';
 import { runInProcess } from '../../fixtures/programs/run-in-process.js';
@@ -168,10 +168,9 @@ t.test('Git merges changes to the members of neighboring teams', async (t) => {
     for (const [name, text] of Object.entries({ base, ours, theirs })) {
       writeFileSync(join(setup.home, name), text);
     }
-    const merged = spawnSync('git', ['merge-file', '-p', 'ours', 'base', 'theirs'], {
+    const merged = runSync('git', ['merge-file', '-p', 'ours', 'base', 'theirs'], {
       cwd: setup.home,
-      encoding: 'utf8',
     });
-    t.equal(merged.stdout, await changed(ours, 'b', ['bob', 'cy', 'eve']));
+    t.equal(merged.out, await changed(ours, 'b', ['bob', 'cy', 'eve']));
   }
 });

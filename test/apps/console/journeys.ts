@@ -1,11 +1,10 @@
 /** The console's main journeys, run on both backends. Each verifies its effect. */
-import { execFile } from 'node:child_process';
 import { dirname } from 'node:path';
-import { promisify } from 'node:util';
 import type { Test } from 'tap';
 import { followKillList } from '#client/gateway.js';
 import type { ConsoleTab } from '../../fixtures/http/console-tab.js';
 import { containing, matches } from '../../fixtures/match.js';
+import { mustRun } from '../../fixtures/programs/child.js';
 import { type HaloServer, newInstallation } from '../../fixtures/programs/halo-server.js';
 
 /** One server, with an administrator (olga) and an employee without roles (emma) signed in. */
@@ -152,9 +151,9 @@ async function enrollDevice(t: Test, { server, admin, employee }: Scene): Promis
   const enroll = async (instructions: string): Promise<string> => {
     const home = newInstallation().directory;
     const env = { HOME: home, PATH: `${dirname(process.execPath)}:${process.env['PATH']}` };
-    const shell = (command: string) => promisify(execFile)('sh', ['-c', command], { env });
+    const shell = (command: string) => mustRun('sh', ['-c', command], { env });
     await shell(/^mkdir .*/m.exec(instructions)![0]);
-    return (await shell('~/.local/bin/halod token')).stdout.trim();
+    return (await shell('~/.local/bin/halod token')).trim();
   };
   const own = await enroll(
     await employee.act('Enroll a device', { 'Device name': "emma's laptop" }),

@@ -1,17 +1,10 @@
-/**
- * Claude Code and Codex through a gateway, set up as in the guide. They are optional installs: set
- * `CLAUDE_CODE_PROGRAM` and `CODEX_PROGRAM` to their paths. Each runs with an empty home
- * directory, without telemetry or update checks, in a network namespace that has only loopback.
- */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { text } from 'node:stream/consumers';
 import t, { type Test } from 'tap';
 import { TEXT } from '../../fixtures/gateway/replies.js';
 import { GatewaySite } from '../../fixtures/gateway/site.js';
 import { containing, matches } from '../../fixtures/match.js';
+import { Child } from '../../fixtures/programs/child.js';
 import { isIsolated, runIsolated } from './fixtures/workstation.js';
 
 const GUIDE = readFileSync('docs/guides/api-keys.md', 'utf8');
@@ -68,11 +61,9 @@ async function testAgent(t: Test, { program = '', prepare }: Agent): Promise<voi
     const [args, own] = prepare(HOME, gateway.url, credential);
     const env = { PATH: process.env['PATH'], HOME, ...own };
     const logged = gateway.logs.length;
-    const child = spawn(program, args, { env, cwd: HOME, timeout: 100_000 });
-    child.stdin.end();
-    const ended = once(child, 'close');
-    const output = (await Promise.all([text(child.stdout), text(child.stderr)])).join('');
-    const [code] = await ended;
+    const child = new Child(program, args, { env, cwd: HOME, timeout: 100_000, input: '' });
+    const { code, out, err } = await child.ended();
+    const output = out + err;
     return { code, output, outcomes: gateway.logs.slice(logged).map(({ outcome }) => outcome) };
   };
   matches(t, await run(), { code: 0, output: containing(TEXT) });

@@ -1,15 +1,14 @@
 /** `curl` and `git` through `--egress-listen`, to an HTTPS server on loopback. */
-import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { createReadStream, readdirSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import t from 'tap';
 import { GatewaySite, spawnPatientGateway } from '../../fixtures/gateway/site.js';
 import { openTunnel } from '../../fixtures/gateway/tunnel.js';
 import { requirePrograms } from '../../fixtures/installed.js';
+import { mustRun } from '../../fixtures/programs/child.js';
 import { eventually } from '../../fixtures/programs/halo-server.js';
 
 t.test('curl and git work with HTTPS_PROXY until their user is killed', async (t) => {
@@ -18,7 +17,7 @@ t.test('curl and git work with HTTPS_PROXY until their user is killed', async (t
   const env = { PATH: process.env.PATH, HOME: cwd, GIT_SSL_CAINFO: join(cwd, 'cert.pem') };
   const run = async (line: string, more = {}): Promise<string> => {
     const [program = '', ...args] = line.split(' ');
-    return (await promisify(execFile)(program, args, { cwd, env: { ...env, ...more } })).stdout;
+    return mustRun(program, args, { cwd, env: { ...env, ...more } });
   };
   await run(
     'openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout key.pem ' +

@@ -1,9 +1,3 @@
-/**
- * The manual's recipes with the real llama.cpp and LiteLLM, at the manual's ports, in a network
- * namespace that has only loopback.
- */
-import { spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -13,6 +7,7 @@ import { bodyFor, event } from '../../fixtures/gateway/replies.js';
 import type { ProviderCall } from '../../fixtures/gateway/stand-in.js';
 import { requirePrograms } from '../../fixtures/installed.js';
 import { containing, matches } from '../../fixtures/match.js';
+import { runSync, start } from '../../fixtures/programs/child.js';
 import { eventually } from '../../fixtures/programs/halo-server.js';
 import { NewSetup } from '../../fixtures/programs/new-setup.js';
 import { applyRecipe, blocksOf, RecipeUser } from './fixtures/recipes.js';
@@ -42,21 +37,10 @@ async function serve(t: Test, setup: NewSetup, script: string, health: string, m
   const env = { ...setup.environment, ...more };
   const lines = script.trim().split('\n');
   const whole = [...lines.slice(0, -1), `exec ${lines.at(-1)}`].join('\n');
-  const child = spawn('sh', ['-ec', whole], { cwd: setup.home, env });
-  const closed = once(child, 'close');
-  let output = '';
-  for (const stream of [child.stdout, child.stderr]) {
-    stream.on('data', (chunk) => {
-      output += chunk;
-    });
-  }
-  t.teardown(async () => {
-    child.kill('SIGKILL');
-    await closed;
-  });
+  const child = start(t, 'sh', ['-ec', whole], { cwd: setup.home, env });
   const isUp = async (): Promise<boolean> => (await fetch(health).catch(() => null))?.ok ?? false;
-  await eventually(async () => child.exitCode !== null || (await isUp()), START_MS, health);
-  if (child.exitCode !== null) throw new Error(output);
+  await eventually(async () => child.exited || (await isUp()), START_MS, health);
+  if (child.exited) throw new Error(child.output);
 }
 
 /** The last count that the server reported under one of these names. */
@@ -157,9 +141,9 @@ if (isIsolated()) {
   const script = 'ip link set lo up && exec "$0" "$1" isolated';
   const namespace = process.getuid?.() === 0 ? ['--net'] : ['--net', '--map-root-user'];
   const args = [...namespace, 'sh', '-c', script, process.execPath, fileURLToPath(import.meta.url)];
-  const { status, stdout, stderr } = spawnSync('unshare', args, { encoding: 'utf8' });
+  const { code, out, err } = runSync('unshare', args);
   t.test('the recipes work with the real programs', async (t) => {
-    t.comment(stdout + stderr);
-    t.equal(status, 0);
+    t.comment(out + err);
+    t.equal(code, 0);
   });
 }

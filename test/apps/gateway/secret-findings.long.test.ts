@@ -1,5 +1,4 @@
 /** The real Claude Code and Codex print a token, and their user learns of it once. */
-import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
@@ -8,6 +7,7 @@ import { WITHIN_MS } from '../../fixtures/gateway/site.js';
 import { gitHubToken } from '../../fixtures/generated-secrets.js';
 import { ScriptedModel } from '../../fixtures/hooks/scripted-model.js';
 import { matches } from '../../fixtures/match.js';
+import { runSync } from '../../fixtures/programs/child.js';
 import { eventually } from '../../fixtures/programs/halo-server.js';
 import { CLIENTS, isIsolated, runIsolated, Workstation } from './fixtures/workstation.js';
 
@@ -59,7 +59,7 @@ if (!isIsolated()) {
       t.ok(withToken.every(isAsSent), 'the provider got the client’s bytes');
       const part = token.slice(4, 16);
       const ours = ['halos', '.halod'].map((name) => join(setup.home, name));
-      t.equal(spawnSync('grep', ['-rlF', '-D', 'skip', part, ...ours]).status, 1, 'no file has it');
+      t.equal(runSync('grep', ['-rlF', '-D', 'skip', part, ...ours]).code, 1, 'no file has it');
       t.notOk((setup.output + gateway.output).includes(part), 'no log has it');
     });
   }

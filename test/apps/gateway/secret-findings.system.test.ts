@@ -1,5 +1,4 @@
 /** Secrets in tool results, through real gateways and two replicas. */
-import { spawnSync } from 'node:child_process';
 import { hash } from 'node:crypto';
 import t from 'tap';
 import { APIS, type Api, call, PATHS, requestFor } from '../../fixtures/gateway/client.js';
@@ -8,6 +7,7 @@ import { StandIn } from '../../fixtures/gateway/stand-in.js';
 import { gitHubToken, randomText } from '../../fixtures/generated-secrets.js';
 import { matches } from '../../fixtures/match.js';
 import { freePort } from '../../fixtures/postgres/server.js';
+import { runSync } from '../../fixtures/programs/child.js';
 import { eventually } from '../../fixtures/programs/halo-server.js';
 
 const site = await GatewaySite.start(t, {}, 2);
@@ -238,6 +238,6 @@ t.test('gateways and restarts cause one finding, which keeps no part of it', asy
     hash('sha256', secret).slice(0, 16),
   ]) {
     t.notOk(stored.includes(part));
-    t.equal(spawnSync('grep', ['-rqF', part, site.directory]).status, 1);
+    t.equal(runSync('grep', ['-rqF', part, site.directory]).code, 1);
   }
 });

@@ -2,7 +2,6 @@
  * The real Claude Code and Codex, with a database's MCP server behind the gateway. The file runs
  * itself in a network namespace that has only loopback. The MCP server only records its calls.
  */
-import { spawnSync } from 'node:child_process';
 import { copyFileSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
@@ -21,6 +20,7 @@ import { ScriptedModel, type Step } from '../../fixtures/hooks/scripted-model.js
 import { requireInstalled, requirePrograms } from '../../fixtures/installed.js';
 import { matches } from '../../fixtures/match.js';
 import { freePort } from '../../fixtures/postgres/server.js';
+import { runSync } from '../../fixtures/programs/child.js';
 import { eventually } from '../../fixtures/programs/halo-server.js';
 import { NewSetup, programPath } from '../../fixtures/programs/new-setup.js';
 
@@ -110,9 +110,9 @@ if (Object.keys(networkInterfaces()).join() === 'lo' && process.argv[2] === 'iso
   const script = 'ip link set lo up && exec "$0" "$1" isolated';
   const namespace = process.getuid?.() === 0 ? ['--net'] : ['--net', '--map-root-user'];
   const args = [...namespace, 'sh', '-c', script, process.execPath, fileURLToPath(import.meta.url)];
-  const { status, stdout, stderr } = spawnSync('unshare', args, { encoding: 'utf8' });
+  const { code, out, err } = runSync('unshare', args);
   t.test('both clients pass in a network namespace', async (t) => {
-    t.comment(stdout + stderr);
-    t.equal(status, 0);
+    t.comment(out + err);
+    t.equal(code, 0);
   });
 }

@@ -1,5 +1,4 @@
 /** The layout of help and tables, shell completion, and setups in place of policy directories. */
-import { execFileSync } from 'node:child_process';
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
@@ -7,6 +6,7 @@ import { runHalo } from '#apps/halo/program.js';
 import { policyDirectoryOf } from '#command-line/files/setup-policy.js';
 import { fittedTableText, wrappedFactsText } from '#command-line/program/console.js';
 import { matches, throwsWith } from '../../fixtures/match.js';
+import { mustRunSync } from '../../fixtures/programs/child.js';
 import { runInProcess } from '../../fixtures/programs/run-in-process.js';
 
 const halo = (...args: string[]) => runInProcess(runHalo, args);
@@ -48,7 +48,7 @@ t.test('bash completes commands, subcommands, kinds and options', async (t) => {
     const words = line.split(' ').map((word) => `'${word}'`);
     const ask = `COMP_WORDS=(${words.join(' ')}); COMP_CWORD=${words.length - 1}; _halo`;
     const input = `${script}\n${ask}; echo "\${COMPREPLY[*]}"`;
-    return execFileSync('bash', ['--norc'], { input, encoding: 'utf8' }).trim();
+    return mustRunSync('bash', ['--norc'], { input }).trim();
   };
   t.equal(complete('halo ap'), 'approvals approve');
   t.equal(complete('halo devices r'), 'revoke rotate');

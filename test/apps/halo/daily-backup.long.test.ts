@@ -1,6 +1,3 @@
-/** `halo backup --keep` beside a real `halo up`, and what the overview makes of it. */
-import { spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
 import {
   cpSync,
   mkdirSync,
@@ -15,12 +12,13 @@ import { isDeepStrictEqual } from 'node:util';
 import t, { type Test } from 'tap';
 import { WITHIN_MS } from '../../fixtures/gateway/site.js';
 import { matches } from '../../fixtures/match.js';
+import { mustRunSync, start, succeeds } from '../../fixtures/programs/child.js';
 import { eventually } from '../../fixtures/programs/halo-server.js';
 import { NewSetup, programPath } from '../../fixtures/programs/new-setup.js';
 
 const STATUS = 'halos/data/daily-backup/status.json';
 const DAILY = ['backup', 'backups', '--keep', '2'];
-const skip = spawnSync('unshare', ['-Urm', 'true']).status !== 0 && 'this user has no namespaces';
+const skip = !succeeds('unshare', ['-Urm', 'true']) && 'this user has no namespaces';
 
 const setup = await NewSetup.init(t, ['anthropic']);
 await setup.up();
@@ -85,14 +83,12 @@ t.test('incomplete backups replace only each other', async (t) => {
 
 t.test('one daily backup runs at a time, and a killed one leaves nothing behind', async (t) => {
   // The backup waits at this pipe once it has copied everything.
-  spawnSync('mkfifo', [at('pipe')]);
+  mustRunSync('mkfifo', [at('pipe')]);
   const options = { cwd: setup.home, env: { HALO_SIGNING_KEY_FILE: at('pipe') } };
-  const child = spawn(process.execPath, [programPath('halo'), ...DAILY], options);
-  t.teardown(() => void child.kill('SIGKILL'));
+  const child = start(t, process.execPath, [programPath('halo'), ...DAILY], options);
   await eventually(() => listed()[0]!.endsWith('.part'), WITHIN_MS, 'the draft');
   matches(t, await daily(), { code: 3, err: /another `halo backup --keep` of this setup/ });
-  child.kill('SIGKILL');
-  await once(child, 'close');
+  await child.stop('SIGKILL');
   matches(t, JSON.parse(setup.read(STATUS)), { unfinishedSinceMs: Number });
   matches(t, await daily(), { code: 0 });
   matches(t, listed(), [/^halos-/, /^halos-/]);
@@ -140,7 +136,7 @@ t.test('with the key, a setup that ran two days ago needs a daily backup', async
 
 t.test('unreadable data is not reported as missing', { skip }, async (t) => {
   await setup.stop();
-  spawnSync('chmod', ['0', at('halos/data')]);
+  mustRunSync('chmod', ['0', at('halos/data')]);
   for (const args of [
     ['up', '--listen', '127.0.0.1:0'],
     ['backup', 'once'],
@@ -153,5 +149,5 @@ t.test('unreadable data is not reported as missing', { skip }, async (t) => {
     matches(t, { code, err }, { code: 1, err: /permission denied/ }, args[0]);
     t.notMatch(err, /new-storage|restore a backup/);
   }
-  spawnSync('chmod', ['700', at('halos/data')]);
+  mustRunSync('chmod', ['700', at('halos/data')]);
 });

@@ -1,11 +1,11 @@
 /** `server.env` means to `halo up` what it means to a shell. */
-import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { runHalo } from '#apps/halo/program.js';
 import { readAssignments } from '#command-line/files/environment-file.js';
 import { matches, throwsWith } from '../../fixtures/match.js';
+import { mustRunSync } from '../../fixtures/programs/child.js';
 import { runInProcess } from '../../fixtures/programs/run-in-process.js';
 
 const ENVIRONMENT = { HOME: '/srv/ann lee', ROOT: '/srv' };
@@ -28,7 +28,7 @@ t.test('a value is the one that a shell assigns', async (t) => {
     'A="~/data"',
   ]) {
     const script = `${text}\nprintf %s "$A"`;
-    const expected = execFileSync('/bin/sh', ['-c', script], { env: ENVIRONMENT }).toString();
+    const expected = mustRunSync('/bin/sh', ['-c', script], { env: ENVIRONMENT });
     t.equal(readAssignments(text, ENVIRONMENT).at(-1)?.value, expected, text);
     t.equal(readAssignments(`${text}\r\n`, ENVIRONMENT).at(-1)?.value, expected, 'with CRLF');
   }

@@ -1,13 +1,12 @@
 /** `halo init`, and the files that `halo up` and `halo` read before they start. */
-import { execFile } from 'node:child_process';
 import { chmodSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import t from 'tap';
 import { readGatewayConfig } from '#apps/gateway/config/config.js';
 import { runHalo } from '#apps/halo/program.js';
 import { findLocalServer } from '#command-line/api/local-server.js';
 import { matches, rejectsWith } from '../../fixtures/match.js';
+import { mustRun } from '../../fixtures/programs/child.js';
 import { programPath } from '../../fixtures/programs/new-setup.js';
 import { runInProcess } from '../../fixtures/programs/run-in-process.js';
 
@@ -120,8 +119,8 @@ t.test('a dev server’s token is not sent to the default port if it uses anothe
   writeFileSync(join(cwd, '.halos/server.json'), running, { mode: 0o600 });
   // There is no token file, so nothing is sent even if the check fails.
   const args = [programPath('halo'), 'status', '--url', 'http://127.0.0.1:8080'];
-  await rejectsWith(t, promisify(execFile)(process.execPath, args, { cwd }), {
-    stderr: /--url names another server/,
+  await rejectsWith(t, mustRun(process.execPath, args, { cwd }), {
+    err: /--url names another server/,
   });
 });
 
@@ -142,16 +141,16 @@ t.test('only a private file with a live process and a loopback URL names a serve
 t.test('in a setup that is not running, `halo` names that as the cause', async (t) => {
   const cwd = t.testdir({ halos: { 'server.env': '' } });
   const args = [programPath('halo'), 'status'];
-  await rejectsWith(t, promisify(execFile)(process.execPath, args, { cwd }), {
+  await rejectsWith(t, mustRun(process.execPath, args, { cwd }), {
     code: 1,
-    stderr: /^halo: this account runs no `halo up` for .*halos, or it is still starting/,
+    err: /^halo: this account runs no `halo up` for .*halos, or it is still starting/,
   });
 });
 
 t.test('the key can be piped in', async (t) => {
   const cwd = t.testdir();
   const script = `echo ${KEY} | "$0" "$1" init --provider openai --provider-key-file /dev/stdin`;
-  await promisify(execFile)('sh', ['-ec', script, process.execPath, programPath('halo')], { cwd });
+  await mustRun('sh', ['-ec', script, process.execPath, programPath('halo')], { cwd });
   matches(t, await readGatewayConfig(join(cwd, 'halos/gateway.yaml')), {
     providers: [{ key: KEY }],
   });

@@ -1,12 +1,10 @@
-/** `halo move-to-postgres` with a real `halo up`, and after each failure that it can meet. */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { WITHIN_MS } from '../../fixtures/gateway/site.js';
 import { containing, matches } from '../../fixtures/match.js';
 import { openDatabases, type TestDatabase } from '../../fixtures/postgres/database.js';
+import { start } from '../../fixtures/programs/child.js';
 import { eventually } from '../../fixtures/programs/halo-server.js';
 import { NewSetup, programPath } from '../../fixtures/programs/new-setup.js';
 
@@ -106,9 +104,9 @@ t.test('a move survives kill -9, and rejects the database of another setup', asy
   await setup.stop();
   for (const sign of ['Created the tables', 'Imported']) {
     const args = [programPath('halo'), 'move-to-postgres'];
-    const child = spawn(process.execPath, args, { cwd: setup.home, env: setup.environment });
-    child.stdout.on('data', (text) => String(text).includes(sign) && child.kill('SIGKILL'));
-    await once(child, 'close');
+    const child = start(t, process.execPath, args, { cwd: setup.home, env: setup.environment });
+    child.stdout.on('data', () => child.out.includes(sign) && child.signal('SIGKILL'));
+    await child.ended();
   }
   t.equal((await move()).code, 0);
   await setup.up();
@@ -155,17 +153,15 @@ for (const [name, args] of Object.entries(IMPORTS)) {
         AS 'BEGIN PERFORM pg_sleep(1); RETURN NULL; END';
       CREATE CONSTRAINT TRIGGER pause AFTER INSERT ON halo_audit INITIALLY DEFERRED
         FOR EACH ROW WHEN (NEW.seq = 0) EXECUTE FUNCTION pause()`);
-    const first = spawn(process.execPath, args, { cwd: setup.home, env: setup.environment });
-    t.teardown(() => void first.kill('SIGKILL'));
-    const closed = once(first, 'close');
+    const first = start(t, process.execPath, args, { cwd: setup.home, env: setup.environment });
     const sleepers = `SELECT 1 FROM pg_stat_activity
       WHERE wait_event = 'PgSleep' AND datname = current_database()`;
     const isCommitting = async () => (await database.sql(sleepers)).length > 0;
     await eventually(isCommitting, WITHIN_MS, 'the commit');
-    first.kill('SIGSTOP');
+    first.signal('SIGSTOP');
     await t.rejects(setup.up(), 'a server cannot start');
     if (name === 'a move') matches(t, await move(), { code: 3, err: /wait for the other command/ });
-    first.kill('SIGCONT');
-    t.strictSame(await closed, [0, null]);
+    first.signal('SIGCONT');
+    t.equal((await first.ended()).code, 0);
   });
 }

@@ -1,12 +1,10 @@
-/** Commands whose output goes to a closed pipe, as with `| head -1`, or to a full disk. */
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { openSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { heartbeat, snapshot, startScripted } from '../../fixtures/mocks/kill-list.js';
+import { Child, run, start } from '../../fixtures/programs/child.js';
 
 const VECTORS = fileURLToPath(new URL('../../../../test/vectors/', import.meta.url));
 const program = (name: string): string =>
@@ -14,11 +12,10 @@ const program = (name: string): string =>
 
 /** Runs a program after closing the read end of one of its outputs. */
 async function unread(output: 'stdout' | 'stderr', name: string, ...args: readonly string[]) {
-  const child = spawn(process.execPath, [program(name), ...args]);
+  const child = new Child(process.execPath, [program(name), ...args]);
   child[output].destroy();
-  const printed = text(output === 'stdout' ? child.stderr : child.stdout);
-  const [code] = (await once(child, 'close')) as [number | null];
-  return [code, await printed];
+  const { code, out, err } = await child.ended();
+  return [code, output === 'stdout' ? err : out];
 }
 
 t.test('a closed output pipe does not change the exit code', async (t) => {
@@ -35,10 +32,11 @@ t.test('a closed output pipe does not change the exit code', async (t) => {
 
 t.test('a command fails if its output hits a full disk', async (t) => {
   const stdio = ['ignore', openSync('/dev/full', 'w'), 'pipe'] as const;
-  const child = spawn(process.execPath, [program('halo'), '--help'], { stdio: [...stdio] });
-  const output = text(child.stderr as NonNullable<typeof child.stderr>);
-  t.strictSame(await once(child, 'close'), [1, null]);
-  t.equal(await output, 'Cannot write the output: ENOSPC.\n');
+  const { code, err } = await run(process.execPath, [program('halo'), '--help'], {
+    stdio: [...stdio],
+  });
+  t.equal(code, 1);
+  t.equal(err, 'Cannot write the output: ENOSPC.\n');
 });
 
 t.test('a command with endless output exits when its reader does', async (t) => {
@@ -47,12 +45,11 @@ t.test('a command with endless output exits when its reader does', async (t) => 
   const tokenFile = join(t.testdir(), 'token');
   writeFileSync(tokenFile, 'secret', { mode: 0o600 });
   const options = ['--url', server.url, '--token-file', tokenFile];
-  const child = spawn(process.execPath, [program('halo'), 'gateway', 'watch', ...options]);
-  t.teardown(() => child.kill('SIGKILL'));
+  const child = start(t, process.execPath, [program('halo'), 'gateway', 'watch', ...options]);
   const stream = await server.connection(0);
   stream.send(snapshot(1, []));
   await once(child.stdout, 'data');
   child.stdout.destroy();
   stream.send(heartbeat(1));
-  t.strictSame(await once(child, 'close'), [0, null]);
+  t.equal((await child.ended()).code, 0);
 });

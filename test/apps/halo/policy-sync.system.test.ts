@@ -1,5 +1,4 @@
 /** `halo policy sync` with real Git and a running `halo up`. */
-import { execFileSync } from 'node:child_process';
 import { readdirSync, readlinkSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
@@ -7,6 +6,7 @@ import { runHalo } from '#apps/halo/program.js';
 import { WITHIN_MS } from '../../fixtures/gateway/site.js';
 import { requirePrograms } from '../../fixtures/installed.js';
 import { containing, matches } from '../../fixtures/match.js';
+import { mustRunSync } from '../../fixtures/programs/child.js';
 import { eventually } from '../../fixtures/programs/halo-server.js';
 import { NewSetup } from '../../fixtures/programs/new-setup.js';
 import { runInProcess } from '../../fixtures/programs/run-in-process.js';
@@ -17,10 +17,9 @@ if (requirePrograms(t, 'git')) {
   const target = join(repository, 'data/policy');
   const file = (name: string): string => join(repository, 'policy', name);
   const git = (...args: string[]): string =>
-    execFileSync('git', ['-c', 'user.name=a', '-c', 'user.email=a@example.com', ...args], {
+    mustRunSync('git', ['-c', 'user.name=a', '-c', 'user.email=a@example.com', ...args], {
       cwd: repository,
       env: setup.environment,
-      encoding: 'utf8',
     }).trim();
   const commit = (): string => {
     git('add', '--all');

@@ -1,9 +1,9 @@
 /** A setup of `halo init` whose files change, and whose first administrator leaves. */
-import { execFileSync } from 'node:child_process';
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { matches } from '../../fixtures/match.js';
+import { mustRunSync } from '../../fixtures/programs/child.js';
 import { eventually } from '../../fixtures/programs/halo-server.js';
 import { NewSetup } from '../../fixtures/programs/new-setup.js';
 
@@ -26,7 +26,7 @@ async function get(path: string): Promise<any> {
 
 function commitFiles(): string {
   const options = { cwd: join(setup.home, 'halos'), env: { PATH: process.env['PATH'] } };
-  const git = (...args: string[]) => String(execFileSync('git', args, options)).trim();
+  const git = (...args: string[]) => mustRunSync('git', args, options).trim();
   git('init', '--quiet');
   git('add', 'policy', 'gateway.yaml', 'prices.yaml');
   git('-c', 'user.name=Ann', '-c', 'user.email=ann@example.com', 'commit', '-m', 'Edit');

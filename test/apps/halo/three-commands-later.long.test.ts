@@ -1,5 +1,4 @@
 /** A setup from `halo init` on a terminal, in the console, behind Caddy, and on PostgreSQL. */
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
@@ -12,7 +11,7 @@ import { ConsoleTab } from '../../fixtures/http/console-tab.js';
 import { requireInstalled, requirePrograms } from '../../fixtures/installed.js';
 import { containing, matches } from '../../fixtures/match.js';
 import { openDatabases } from '../../fixtures/postgres/database.js';
-import { eventually } from '../../fixtures/programs/halo-server.js';
+import { Child } from '../../fixtures/programs/child.js';
 import { NewSetup, programPath } from '../../fixtures/programs/new-setup.js';
 import { avoidMidnight } from './fixtures/midnight.js';
 
@@ -31,20 +30,13 @@ const outcome = async (url: string, credential = key) =>
 function start(t: Test, command: string) {
   const programs = { HALO: programPath('halo'), PROGRAMS: join(programPath('halo'), '..') };
   const env = { ...setup.environment, ...programs };
-  const child = spawn('sh', ['-c', command], { cwd: setup.home, env });
-  const closed = once(child, 'close');
-  t.teardown(() => child.kill() && closed);
-  let output = '';
-  for (const stream of [child.stdout, child.stderr]) {
-    stream.on('data', (chunk) => {
-      output += chunk;
-    });
-  }
+  const child = new Child('sh', ['-c', command], { cwd: setup.home, env });
+  t.teardown(() => child.stop());
   const prints = async (pattern: RegExp): Promise<string> => {
-    await eventually(() => pattern.test(output), WITHIN_MS, `${pattern} from ${command}`);
-    return pattern.exec(output)?.[1] ?? output;
+    const [, group] = await child.printed(pattern, WITHIN_MS);
+    return group ?? child.output;
   };
-  return { child, closed, prints };
+  return { child, prints };
 }
 
 t.test('on a terminal, the key is not shown, and a sign-in link is', async (t) => {
@@ -64,7 +56,7 @@ t.test('on a terminal, the key is not shown, and a sign-in link is', async (t) =
   const link = await up.prints(/(http:\S+auth\/link\S+)\s/);
   t.equal((await fetch(link, { method: 'POST', redirect: 'manual' })).status, 303);
   up.child.stdin.write('\x03');
-  t.strictSame(await up.closed, [0, null]);
+  t.equal((await up.child.ended()).code, 0);
 });
 
 t.test('the console connects a laptop, creates a key, and flags the fallback', async (t) => {

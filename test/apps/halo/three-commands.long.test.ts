@@ -3,7 +3,6 @@
  * ports. The file runs itself in a network namespace that has only loopback. `CLAUDE_CODE_PROGRAM`
  * and `CODEX_PROGRAM` name the programs; `npm run test:long` installs them.
  */
-import { spawnSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
@@ -16,6 +15,7 @@ import type { ProviderCall } from '../../fixtures/gateway/stand-in.js';
 import { respondWithTool, type ToolCall, toolResults } from '../../fixtures/gateway/tool-loop.js';
 import { requireInstalled, requirePrograms } from '../../fixtures/installed.js';
 import { containing, matches } from '../../fixtures/match.js';
+import { runSync } from '../../fixtures/programs/child.js';
 import { eventually, pause } from '../../fixtures/programs/halo-server.js';
 import { NewSetup } from '../../fixtures/programs/new-setup.js';
 
@@ -148,9 +148,9 @@ if (Object.keys(networkInterfaces()).join() === 'lo' && process.argv[2] === 'iso
   const script = 'ip link set lo up && exec "$0" "$1" isolated';
   const namespace = process.getuid?.() === 0 ? ['--net'] : ['--net', '--map-root-user'];
   const args = [...namespace, 'sh', '-c', script, process.execPath, fileURLToPath(import.meta.url)];
-  const { status, stdout, stderr } = spawnSync('unshare', args, { encoding: 'utf8' });
+  const { code, out, err } = runSync('unshare', args);
   t.test('both agents pass in a network namespace', async (t) => {
-    t.comment(stdout + stderr);
-    t.equal(status, 0);
+    t.comment(out + err);
+    t.equal(code, 0);
   });
 }

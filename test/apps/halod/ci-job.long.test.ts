@@ -3,7 +3,6 @@
  * network namespace that has only loopback. The remote is a local folder, and `deploy` only writes
  * a file.
  */
-import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
@@ -16,6 +15,7 @@ import { COMMIT } from '../../fixtures/hooks/jobs.js';
 import { requireInstalled } from '../../fixtures/installed.js';
 import { KEYS } from '../../fixtures/mandates.js';
 import { matches } from '../../fixtures/match.js';
+import { runSync } from '../../fixtures/programs/child.js';
 import { eventually } from '../../fixtures/programs/halo-server.js';
 import { programPath } from '../../fixtures/programs/new-setup.js';
 import { isIsolated, runIsolated } from '../gateway/fixtures/workstation.js';
@@ -139,7 +139,7 @@ async function testMandateAndKill(t: Test, runner: CiRunner, { shell }: Client):
   const sign = () => setup.run('halo', 'mandate', 'sign', 'terms.yaml', '--key', 'ann.pem');
   await eventually(async () => (await sign()).code === 0, WITHIN_MS, 'the mandate');
   const args = [programPath('halo'), 'kill', 'workload', 'release-ci', ...WHY];
-  const kill = () => spawnSync(process.execPath, args, { cwd: setup.home, env: setup.environment });
+  const kill = () => runSync(process.execPath, args, { cwd: setup.home, env: setup.environment });
   const run = await runner.run([shell(DEPLOY), { ...shell('./deploy staging'), before: kill }]);
   t.not((await run.ended).code, 0);
   t.equal(run.deployed(), 'production\n');

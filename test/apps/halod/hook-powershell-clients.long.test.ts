@@ -3,7 +3,6 @@
  * file runs itself in a network namespace that has only loopback. Every command names only files
  * that the test has created in a scratch directory.
  */
-import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
@@ -13,6 +12,7 @@ import { WITHIN_MS } from '../../fixtures/gateway/site.js';
 import { ScriptedModel, type Step } from '../../fixtures/hooks/scripted-model.js';
 import { requireInstalled, requirePrograms } from '../../fixtures/installed.js';
 import { matches } from '../../fixtures/match.js';
+import { runSync } from '../../fixtures/programs/child.js';
 import { eventually } from '../../fixtures/programs/halo-server.js';
 import { NewSetup } from '../../fixtures/programs/new-setup.js';
 
@@ -110,9 +110,9 @@ if (Object.keys(networkInterfaces()).join() === 'lo' && process.argv[2] === 'iso
   const script = 'ip link set lo up && exec "$0" "$1" isolated';
   const namespace = process.getuid?.() === 0 ? ['--net'] : ['--net', '--map-root-user'];
   const args = [...namespace, 'sh', '-c', script, process.execPath, fileURLToPath(import.meta.url)];
-  const { status, stdout, stderr } = spawnSync('unshare', args, { encoding: 'utf8' });
+  const { code, out, err } = runSync('unshare', args);
   t.test('both clients pass with PowerShell in a network namespace', async (t) => {
-    t.comment(stdout + stderr);
-    t.equal(status, 0);
+    t.comment(out + err);
+    t.equal(code, 0);
   });
 }

@@ -1,10 +1,6 @@
-/** `halod hook` against two replicas on PostgreSQL. Commands are only decided, never run. */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdirSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
-import { text } from 'node:stream/consumers';
 import t, { type Test } from 'tap';
 import { systemClock } from '#runtime/time/clock.js';
 import { GatewaySite, WITHIN_MS } from '../../fixtures/gateway/site.js';
@@ -13,6 +9,7 @@ import { keepAlive } from '../../fixtures/keep-alive.js';
 import { claimsOf, MANDATE_POLICY, signed } from '../../fixtures/mandates.js';
 import { containing, matches } from '../../fixtures/match.js';
 import { patientClock } from '../../fixtures/patience.js';
+import { Child } from '../../fixtures/programs/child.js';
 import { eventually } from '../../fixtures/programs/halo-server.js';
 import { programPath } from '../../fixtures/programs/new-setup.js';
 import { enrollmentToken, Machine, Network } from './fixtures/machine.js';
@@ -351,12 +348,9 @@ t.test('the program caches its code, and blocks the call however it fails', asyn
   const { machine, network, cwd } = await laptop(t);
   const run = async (command: string, ...more: string[]) => {
     const args = [programPath('halod'), 'hook', 'codex', '--state-dir', machine.path, ...more];
-    const child = spawn(process.execPath, args, { env: { HOME: cwd } });
     const event = { session_id: 's', cwd, tool_name: 'Bash', tool_input: { command } };
-    child.stdin.on('error', () => undefined).end(JSON.stringify(event));
-    const ended = [once(child, 'close'), text(child.stdout), text(child.stderr)] as const;
-    const [[code], out, err] = await Promise.all(ended);
-    return { code, out, err };
+    const options = { env: { HOME: cwd }, input: JSON.stringify(event) };
+    return new Child(process.execPath, args, options).ended();
   };
   const cache = join(machine.path, 'hook-code');
   t.strictSame(await run('ls'), { code: 0, out: '', err: '' });

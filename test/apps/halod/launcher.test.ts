@@ -1,5 +1,4 @@
 /** The launcher and the service files. macOS is simulated, and the service managers are scripts. */
-import { spawnSync } from 'node:child_process';
 import {
   existsSync,
   mkdirSync,
@@ -21,6 +20,7 @@ import { installService, uninstallService } from '#apps/halod/service.js';
 import { StateDirectory } from '#apps/halod/state.js';
 import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
 import { containing, matches, rejectsWith } from '../../fixtures/match.js';
+import { runSync } from '../../fixtures/programs/child.js';
 
 const NVM = '.nvm/versions/node/v26.0.0';
 
@@ -39,7 +39,7 @@ function machine(t: Test, installation: string, platform: NodeJS.Platform = 'lin
   mkdirSync(join(home, 'bin'));
   for (const tool of ['ln', 'mv']) symlinkSync(`/bin/${tool}`, join(home, 'bin', tool));
   const environment = { HOME: home, PATH: join(home, 'bin') };
-  const run = () => spawnSync(launcherPath(state), ['a b'], { env: environment, encoding: 'utf8' });
+  const run = () => runSync(launcherPath(state), ['a b'], { env: environment });
   const usedNode = () => readlinkSync(join(state.path, 'bin/halod-node')).slice(home.length + 1);
   return { home, host, state, environment, write, node, run, usedNode };
 }
@@ -47,15 +47,15 @@ function machine(t: Test, installation: string, platform: NodeJS.Platform = 'lin
 t.test('the launcher survives the removal of a version with its global packages', async (t) => {
   const { home, host, state, environment, write, node, run, usedNode } = machine(t, NVM);
   await installLauncher(state, environment, host);
-  matches(t, run(), { status: 0, stdout: /^ran --preserve-symlinks-main .*halod-program a b\n$/ });
+  matches(t, run(), { code: 0, out: /^ran --preserve-symlinks-main .*halod-program a b\n$/ });
   t.equal(missingProgram(state), undefined);
 
   rmSync(join(home, NVM), { recursive: true });
   // Too old for halod.
   write('bin/node', 'echo');
-  matches(t, run(), { status: 2, stdout: '', stderr: /cannot find Node.js 26/ });
+  matches(t, run(), { code: 2, out: '', err: /cannot find Node.js 26/ });
   node('.nvm/versions/node/v26.1.0/bin/node');
-  matches(t, run(), { status: 0, stdout: /^ran .*halod.cjs a b\n$/ });
+  matches(t, run(), { code: 0, out: /^ran .*halod.cjs a b\n$/ });
   t.equal(usedNode(), '.nvm/versions/node/v26.1.0/bin/node');
   t.equal(missingProgram(state), join(home, NVM, 'lib/halod.js'));
 });
@@ -69,9 +69,9 @@ t.test('the launcher runs halod as CommonJS, whatever package.json is around it'
     program: () => [process.execPath, program],
   });
   writeFileSync(join(home, 'package.json'), '{ "type": "module" }');
-  matches(t, run(), { status: 0, stdout: 'function a b\n' });
+  matches(t, run(), { code: 0, out: 'function a b\n' });
   write('package.json', 'not JSON');
-  matches(t, run(), { status: 0, stdout: 'function a b\n' });
+  matches(t, run(), { code: 0, out: 'function a b\n' });
 });
 
 t.test(
@@ -87,11 +87,11 @@ t.test(
     rmSync(join(home, 'bin/node'));
     node('bin/node');
     write('old/bin/node', 'echo Library not loaded >&2; exit 134');
-    matches(t, run(), { status: 0 });
+    matches(t, run(), { code: 0 });
     t.equal(usedNode(), 'bin/node');
     mkdirSync(join(home, 'opt/homebrew/bin'), { recursive: true });
     renameSync(join(home, 'bin/node'), join(home, 'opt/homebrew/bin/node'));
-    matches(t, run(), { status: 0 });
+    matches(t, run(), { code: 0 });
     t.equal(usedNode(), 'opt/homebrew/bin/node');
     t.equal(
       SETUP_PARTS['claude-code'].managedFiles(host)[0],
@@ -103,7 +103,7 @@ t.test(
 t.test('concurrent setups each install the launcher', async (t) => {
   const { host, state, environment, run } = machine(t, NVM);
   await Promise.all(Array.from({ length: 8 }, () => installLauncher(state, environment, host)));
-  matches(t, run(), { status: 0 });
+  matches(t, run(), { code: 0 });
   t.strictSame(
     readdirSync(join(state.path, 'bin')).filter((name) => name.endsWith('.tmp')),
     [],
@@ -125,7 +125,7 @@ t.test('of a project’s options for Node, only those for the network reach halo
     ['--dns-result-order=ipv4first', '--dns-result-order=ipv4first'],
   ]) {
     const env = { ...environment, NODE_OPTIONS: given };
-    t.equal(spawnSync(launcherPath(state), { env, encoding: 'utf8' }).stdout, kept);
+    t.equal(runSync(launcherPath(state), [], { env }).out, kept);
     t.equal(ownNodeOptions(given), kept);
   }
 });

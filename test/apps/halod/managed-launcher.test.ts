@@ -1,10 +1,10 @@
 /** The launcher of a managed machine, in a scratch directory and with a script as its `find`. */
-import { spawnSync } from 'node:child_process';
 import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t from 'tap';
 import { MANAGED_LAUNCHER, RECORD_NODES } from '#apps/halod/setup/managed-launcher.js';
 import { containing, matches } from '../../fixtures/match.js';
+import { runSync } from '../../fixtures/programs/child.js';
 
 t.test('it finds the next version of Node, but none that a user can change', async (t) => {
   const root = t.testdir();
@@ -26,13 +26,13 @@ t.test('it finds the next version of Node, but none that a user can change', asy
   const first = node('26.1.0');
   symlinkSync(first, join(root, 'halod/node'));
   const env = { ROOT: root, PATH: '/usr/bin:/bin', node: first, candidate: first };
-  spawnSync('sh', ['-c', `put() { cat >"$2"; }\n${moved(RECORD_NODES)}`], { env });
-  const run = () => spawnSync(launcher, ['hook'], { env: { ROOT: root }, encoding: 'utf8' });
-  matches(t, run(), { status: 0, stdout: containing('halod/halod.cjs hook') });
+  runSync('sh', ['-c', `put() { cat >"$2"; }\n${moved(RECORD_NODES)}`], { env });
+  const run = () => runSync(launcher, ['hook'], { env: { ROOT: root } });
+  matches(t, run(), { code: 0, out: containing('halod/halod.cjs hook') });
 
   rmSync(join(root, 'node-v26.1.0'), { recursive: true });
   node('26.2.0');
-  matches(t, run(), { status: 2, stdout: '', stderr: /Ask your administrator/ });
+  matches(t, run(), { code: 2, out: '', err: /Ask your administrator/ });
   const next = node('26.3.0');
-  matches(t, run(), { status: 0, stdout: `${next} ${root}/halod/halod.cjs hook\n` });
+  matches(t, run(), { code: 0, out: `${next} ${root}/halod/halod.cjs hook\n` });
 });

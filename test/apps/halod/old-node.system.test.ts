@@ -1,5 +1,3 @@
-/** `halod` on a Node that is too old. The hook's commands are only decided, never run. */
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import {
   existsSync,
@@ -17,6 +15,7 @@ import { installLauncher } from '#apps/halod/launcher.js';
 import { StateDirectory } from '#apps/halod/state.js';
 import { shellWord } from '#command-line/program/shell-word.js';
 import { matches } from '#test/fixtures/match.js';
+import { start } from '#test/fixtures/programs/child.js';
 import { Company, FILES, Laptop } from './fixtures/laptop.js';
 import {
   CURRENT,
@@ -181,11 +180,9 @@ testWithOldNode('a hook blocks if the other Node fails, or is too old after all'
 testWithOldNode('a service that runs on the other Node gets its stop signal', async (t) => {
   const { laptop, at } = await outdatedLaptop(t);
   otherNode(at(NVM), CURRENT);
-  const service = spawn(at(LAUNCHER), ['run'], { env: { HOME: laptop.home } });
-  t.teardown(() => void service.kill());
+  const service = start(t, at(LAUNCHER), ['run'], { env: { HOME: laptop.home } });
   await once(service.stderr, 'data');
-  service.kill();
-  t.strictSame(await once(service, 'close'), [0, null]);
+  t.equal(await service.stop(), 0);
 });
 
 testWithOldNode('a managed halod takes only a Node that users cannot change', async (t) => {

@@ -1,16 +1,14 @@
 /** The downloaded `halod` file as a process of its own. */
-import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { request } from 'node:https';
 import { type AddressInfo, connect } from 'node:net';
 import { join } from 'node:path';
-import { text } from 'node:stream/consumers';
 import t, { type Test } from 'tap';
-import { attempt } from '#apps/halod/attempt.js';
 import { HOST, hasNginx, startNginx } from '../../fixtures/http/nginx.js';
 import { matches } from '../../fixtures/match.js';
+import { Child, gone } from '../../fixtures/programs/child.js';
 import { eventually, HaloServer, newInstallation } from '../../fixtures/programs/halo-server.js';
 import { enrollmentToken, Machine, Network, POSTURE_YAML } from './fixtures/machine.js';
 
@@ -28,19 +26,15 @@ const bundle = (await server.call('GET', '/api/v1/halod')).text;
 const PROGRAM = join(directory, 'halod');
 writeFileSync(PROGRAM, bundle);
 
-function start({ path }: Machine, args: string[], input = '', env = {}): ChildProcess {
-  const child = spawn(process.execPath, [PROGRAM, ...args], {
+function start({ path }: Machine, args: string[], input = '', env = {}): Child {
+  return new Child(process.execPath, [PROGRAM, ...args], {
     env: { HOME: join(path, '..'), ...env },
+    input,
   });
-  child.stdin.on('error', () => undefined).end(input);
-  return child;
 }
 
-async function ended(child: ChildProcess): Promise<{ code: unknown; out: string; err: string }> {
-  const closing = once(child, 'close');
-  const [out, err] = await Promise.all([text(child.stdout!), text(child.stderr!)]);
-  const [code, signal] = await closing;
-  return { code: code ?? signal, out, err };
+async function ended(child: Child): Promise<{ code: unknown; out: string; err: string }> {
+  return { ...(await child.ended()), code: child.status };
 }
 
 t.test('the file runs alone, as CommonJS and as an ES module', async (t) => {
@@ -49,7 +43,7 @@ t.test('the file runs alone, as CommonJS and as an ES module', async (t) => {
   for (const name of ['halod.cjs', 'halod.mjs']) {
     const file = join(mkdtempSync(join(directory, 'alone-')), name);
     writeFileSync(file, bundle);
-    const ran = await ended(spawn(process.execPath, [file, '--version'], { env: {} }));
+    const ran = await ended(new Child(process.execPath, [file, '--version'], { env: {} }));
     t.strictSame(ran, { code: 0, out: `${version}\n`, err: '' });
   }
 });
@@ -58,8 +52,11 @@ t.test('kill -9 in enrollment or rotation leaves no lock and a working credentia
   const network = await Network.start(t, server.url);
   network.skipsOverlap = true;
   const machine = new Machine(directory, network.url);
-  const killedAt = async (fatal: string, child: ChildProcess): Promise<void> => {
-    network.fails = (step) => step === fatal && child.kill('SIGKILL');
+  const killedAt = async (fatal: string, child: Child): Promise<void> => {
+    network.fails = (step) => {
+      if (step === fatal) child.signal('SIGKILL');
+      return step === fatal;
+    };
     matches(t, await ended(child), { code: 'SIGKILL' }, fatal);
     network.fails = () => false;
   };
@@ -74,12 +71,12 @@ t.test('kill -9 in enrollment or rotation leaves no lock and a working credentia
     t.equal(await server.authenticate(await machine.token()), 'in');
   }
   const daemon = start(machine, ['run']);
-  t.teardown(() => void daemon.kill('SIGKILL'));
+  t.teardown(() => daemon.stop('SIGKILL'));
   const ending = ended(daemon);
   await eventually(() => machine.identity.credential !== before.credential, 60_000, 'rotation');
   matches(t, await ended(start(machine, ['run'])), { code: 1, err: /already running/ });
   t.equal(await server.authenticate((await ended(start(machine, ['token']))).out.trim()), 'in');
-  daemon.kill('SIGTERM');
+  daemon.signal('SIGTERM');
   matches(t, await ending, { code: 0 });
 });
 
@@ -108,9 +105,8 @@ t.test('50 parallel hooks rotate once, without waiting, and despite kill -9', as
   await eventually(() => rotations.size > 0, 60_000, 'the rotation');
   const workers = backgroundProcesses(machine);
   t.ok(workers.length > 0, 'the rotation runs in a process of its own');
-  for (const child of hooks.slice(0, 25)) child.kill('SIGKILL');
-  // A second background process finds the lock taken, so it may have ended already.
-  for (const pid of workers) attempt(() => process.kill(pid, 'SIGKILL'));
+  for (const child of hooks.slice(0, 25)) child.signal('SIGKILL');
+  await Promise.all(workers.map((pid) => gone(pid, 'SIGKILL')));
   const codes = (await endings).slice(25).map(({ code }) => code);
   t.strictSame(
     [...new Set(codes)],

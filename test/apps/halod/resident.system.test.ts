@@ -1,9 +1,3 @@
-/**
- * The hook's contract, with and without a resident process, and that process's failures. The server
- * is scripted, and commands are never run.
- */
-import { spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
 import {
   chmodSync,
   copyFileSync,
@@ -28,6 +22,7 @@ import { writeFiles } from '../../fixtures/hooks/starter.js';
 import { selfSigned } from '../../fixtures/http/certificate.js';
 import { keepAlive } from '../../fixtures/keep-alive.js';
 import { containing, matches } from '../../fixtures/match.js';
+import { Child, gone } from '../../fixtures/programs/child.js';
 import { eventually, newInstallation } from '../../fixtures/programs/halo-server.js';
 import { programPath } from '../../fixtures/programs/new-setup.js';
 import { appliesHere } from '../../fixtures/restricted.js';
@@ -111,12 +106,12 @@ async function laptop(t: Test, prefix = 'home-') {
     const id = `call${count}`;
     const [file, ...args] = [...(run.program ?? [launcher]), 'hook', run.client ?? 'claude-code'];
     const env = { HOME: home, PATH: process.env['PATH'], ...run.env };
-    const child = spawn(file!, args, { cwd, env });
+    const child = new Child(file!, args, { cwd, env });
+    t.teardown(() => child.stop('SIGKILL'));
     const event = { session_id: 's', tool_use_id: id, cwd, tool_name: 'Bash' };
     const input = JSON.stringify({ ...event, tool_input: { command }, ...run.event });
-    child.stdin.on('error', () => undefined).end(run.input ?? input);
-    const ended = Promise.all([once(child, 'close'), text(child.stdout), text(child.stderr)]);
-    const result = ended.then(([[code], out, err]) => {
+    child.stdin.end(run.input ?? input);
+    const result = child.ended().then(({ code, out, err }) => {
       const pid = deciderOf(residents.sockets.folder, id);
       return { code, out, err, by: pid === child.pid ? 'itself' : pid };
     });
@@ -153,11 +148,7 @@ function deciderOf(folder: string, id: string): number | undefined {
   return JSON.parse(readFileSync(join(folder, name), 'utf8').trim().split('\n').at(-1)!).pid;
 }
 
-/** Waits for every thread, because a zombie that `ps` marks with `l` still has its sockets. */
-function untilEnded(pid: number): Promise<unknown> {
-  const state = () => spawnSync('ps', ['-o', 'stat=', '-p', `${pid}`]).stdout.toString();
-  return eventually(() => /^(Z[^l]*)?$/.test(state()), WITHIN_MS, 'the end of the process');
-}
+const untilEnded = (pid: number) => gone(pid, 0, WITHIN_MS);
 
 for (const way of ['by itself', 'through a resident process']) {
   t.test(`a hook that decides ${way}`, async (t) => {
@@ -225,7 +216,7 @@ for (const way of ['by itself', 'through a resident process']) {
         await ready();
         const { child, result } = await startWaiting();
         await until('ev_1');
-        child.kill(signal);
+        child.signal(signal);
         await until('cancel');
         matches(t, await result, { out: signal === 'SIGTERM' ? /"deny".*canceled/ : '', by });
       });
@@ -235,7 +226,7 @@ for (const way of ['by itself', 'through a resident process']) {
       await ready();
       server.failingCancels = 1;
       const { child, result } = await startWaiting();
-      child.kill('SIGTERM');
+      child.signal('SIGTERM');
       matches(t, await result, { out: /canceled/, by });
       const isRepeated = () => server.paths.filter((path) => path === 'cancel').length > 1;
       await eventually(isRepeated, WITHIN_MS, 'the second attempt');
@@ -269,9 +260,8 @@ t.test('a hook takes over from a stuck process, but not after its own suspension
   const other = await laptop(t);
   const healthy = await other.warm();
   const suspended = await other.startWaiting();
-  t.teardown(() => void suspended.child.kill('SIGKILL'));
   await other.until('ev_1');
-  for (const one of [healthy, suspended.child.pid!]) process.kill(one, 'SIGSTOP');
+  for (const one of [healthy, suspended.child.pid]) process.kill(one, 'SIGSTOP');
 
   const { bash, warm, server } = await laptop(t);
   const pid = await warm();
@@ -284,7 +274,7 @@ t.test('a hook takes over from a stuck process, but not after its own suspension
   await untilEnded(pid);
 
   other.server.status = 'approved';
-  for (const one of [suspended.child.pid!, healthy]) process.kill(one, 'SIGCONT');
+  for (const one of [suspended.child.pid, healthy]) process.kill(one, 'SIGCONT');
   t.strictSame(await suspended.result, { ...SILENT, by: healthy });
 });
 

@@ -1,10 +1,6 @@
-/** `halod setup` and `halod status` on the starter setup, each test in a home of its own. */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { Readable } from 'node:stream';
-import { text } from 'node:stream/consumers';
 import t from 'tap';
 import { runHalod } from '#apps/halod/program.js';
 import { parseToml } from '#coding-agents/settings/toml-patch.js';
@@ -16,6 +12,7 @@ import { call, streamOf } from '../../fixtures/gateway/client.js';
 import { TestMcpServer } from '../../fixtures/gateway/mcp-server.js';
 import { WITHIN_MS } from '../../fixtures/gateway/site.js';
 import { containing, matches } from '../../fixtures/match.js';
+import { run } from '../../fixtures/programs/child.js';
 import { eventually } from '../../fixtures/programs/halo-server.js';
 import { NewSetup, programPath } from '../../fixtures/programs/new-setup.js';
 import { runInProcess } from '../../fixtures/programs/run-in-process.js';
@@ -68,12 +65,8 @@ class Laptop {
     );
   }
 
-  async shell(command: string, input = '') {
-    const child = spawn('/bin/sh', ['-c', command], { env: this.environment, cwd: this.home });
-    const closed = once(child, 'close');
-    child.stdin.on('error', () => undefined).end(input);
-    const [out, err] = await Promise.all([text(child.stdout), text(child.stderr)]);
-    return { code: (await closed)[0], out, err };
+  shell(command: string, input = '') {
+    return run('/bin/sh', ['-c', command], { env: this.environment, cwd: this.home, input });
   }
 
   /** Runs a hook's command for `terraform apply`, which needs an approval. */

@@ -1,26 +1,20 @@
-/** The startup banner of `npm start`: its commands work as pasted. */
-import { type ChildProcess, execFile, spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 import t, { type Test } from 'tap';
 import { bannerText } from '#apps/server/banner.js';
 import { containing, matches } from '../../fixtures/match.js';
+import { mustRun, run, start } from '../../fixtures/programs/child.js';
 
-const run = promisify(execFile);
 const PROGRAM = fileURLToPath(new URL('../../../src/cli/halo-server.js', import.meta.url));
 const HALO = fileURLToPath(new URL('../../../src/cli/halo.js', import.meta.url));
-/** A cold start on a busy machine takes a second or two. */
-const READY_WITHIN_MS = 60_000;
 /** Longer than the shutdown's own bound. */
 const STOP_WITHIN_MS = 20_000;
 
 interface Server {
   readonly folder: string;
   readonly output: string;
-  stop(): Promise<number | null>;
+  stop(): Promise<unknown>;
 }
 
 /** Starts `serve --dev` in a folder whose name needs shell quoting, and waits for its banner. */
@@ -29,33 +23,16 @@ async function startDev(t: Test): Promise<Server> {
   mkdirSync(folder);
   const environment = Object.entries(process.env).filter(([name]) => !/^(HALO|npm)_/.test(name));
   const args = ['serve', '--dev', '--listen', '127.0.0.1:0', '--ready-file', 'ready'];
-  const child: ChildProcess = spawn(process.execPath, [PROGRAM, ...args], {
+  const child = start(t, process.execPath, [PROGRAM, ...args], {
     cwd: folder,
     env: Object.fromEntries(environment),
     stdio: ['ignore', 'pipe', 'pipe'],
   });
-  t.teardown(() => child.kill('SIGKILL'));
-  let output = '';
-  const collect = (chunk: Buffer): void => {
-    output += chunk.toString();
-  };
-  child.stdout?.on('data', collect);
-  child.stderr?.on('data', collect);
-  const deadlineMs = Date.now() + READY_WITHIN_MS;
-  while (!output.includes('Stop with Ctrl-C.\n')) {
-    if (child.exitCode !== null || Date.now() > deadlineMs)
-      throw new Error(`no welcome: ${output}`);
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
+  await child.printed(/Stop with Ctrl-C\.\n/);
   return {
     folder,
-    output,
-    stop: async () => {
-      const exit = once(child, 'exit', { signal: AbortSignal.timeout(STOP_WITHIN_MS) });
-      child.kill('SIGTERM');
-      await exit;
-      return child.exitCode;
-    },
+    output: child.output,
+    stop: () => child.stop('SIGTERM', STOP_WITHIN_MS),
   };
 }
 
@@ -71,11 +48,12 @@ t.test('the pasted commands kill an agent, lift the kill and show the audit log'
   const server = await startDev(t);
   const script = `halo() { "${process.execPath}" "${HALO}" "$@"; }\n${pastedBlocks(server.output)}`;
   for (const shell of ['sh', 'bash'].filter((name) => existsSync(`/bin/${name}`))) {
-    const { stdout, stderr } = await run(shell, ['-ec', script], { cwd: server.folder });
-    t.equal(stderr, '', `${shell} reports no error`);
-    t.match(stdout, /^killed +agent runaway$/m);
-    t.match(stdout, /^agent +runaway .* spends too much$/m);
-    t.match(stdout, /kill-list\.killed[\s\S]*kill-list\.lifted/);
+    const { code, out, err } = await run(shell, ['-ec', script], { cwd: server.folder });
+    t.equal(code, 0);
+    t.equal(err, '', `${shell} reports no error`);
+    t.match(out, /^killed +agent runaway$/m);
+    t.match(out, /^agent +runaway .* spends too much$/m);
+    t.match(out, /kill-list\.killed[\s\S]*kill-list\.lifted/);
   }
   t.equal(await server.stop(), 0);
 });
@@ -112,7 +90,7 @@ t.test('files of --dev are owner-only, and halo finds them automatically', async
   const { url } = JSON.parse(readFileSync(join(server.folder, 'ready'), 'utf8')) as { url: string };
   const halo = async (...args: string[]): Promise<string> => {
     const words = [HALO, ...args, '--url', url];
-    return (await run(process.execPath, words, { cwd: server.folder })).stdout;
+    return mustRun(process.execPath, words, { cwd: server.folder });
   };
   t.match(await halo('enroll-token', 'ann'), /^token {4}halo_enroll_\w+\nexpires {2}2/);
   t.equal(await halo('devices'), 'No devices.\n');

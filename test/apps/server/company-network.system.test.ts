@@ -2,13 +2,11 @@
  * A real server and `halo` in a network where every other host has a private CA's certificate, and
  * a name that only the proxy resolves.
  */
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { findProvider } from '@pydantic/genai-prices';
 import t from 'tap';
@@ -21,6 +19,7 @@ import { CompanyNetwork, PROXY_KEY, PROXY_PASSWORD } from '../../fixtures/http/c
 import { IdentityProvider } from '../../fixtures/http/identity-provider.js';
 import { containing, matches } from '../../fixtures/match.js';
 import { WebhookReceiver } from '../../fixtures/mocks/webhook-receiver.js';
+import { run, start } from '../../fixtures/programs/child.js';
 import {
   ADMIN_TOKEN,
   eventually,
@@ -139,11 +138,8 @@ function newBrowser(): Browser {
   return new Browser({ [PUBLIC_URL]: () => server.url, [ISSUER]: issuer });
 }
 
-async function halo(env: Readonly<Record<string, string>>, ...args: string[]) {
-  const child = spawn(process.execPath, [HALO, ...args], { env });
-  const ended = once(child, 'close');
-  const [out, err] = await Promise.all([text(child.stdout), text(child.stderr)]);
-  return { code: (await ended)[0], out, err };
+function halo(env: Readonly<Record<string, string>>, ...args: string[]) {
+  return run(process.execPath, [HALO, ...args], { env });
 }
 
 const ann = newBrowser();
@@ -211,9 +207,9 @@ t.test('halo reaches a server that is behind the proxy', async (t) => {
   const admin = ['--token-file', write('admin-token', `${ADMIN_TOKEN}\n`)];
   const created = await halo(env, 'gateway', 'create', 'edge', '--json', ...admin);
   const token = ['--token-file', write('gateway-token', JSON.parse(created.out).token)];
-  const watch = spawn(process.execPath, [HALO, 'gateway', 'watch', '--json', ...token], { env });
-  t.teardown(() => void watch.kill());
-  matches(t, String((await once(watch.stdout, 'data'))[0]), containing('"type":"list"'));
+  const watch = start(t, process.execPath, [HALO, 'gateway', 'watch', '--json', ...token], { env });
+  await watch.printed(/^\{.*\n/m);
+  matches(t, watch.out.split('\n')[0], containing('"type":"list"'));
   const broken = { ...env, HALO_URL: server.url, HALO_OUTBOUND_CA_FILE: join(directory, 'none') };
   matches(t, await halo(broken, 'gateway', 'list', ...admin), { code: 0 }, 'loopback needs none');
 });

@@ -1,9 +1,9 @@
 /** A replica while the DNS name of its database cannot be resolved. */
-import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { requireInstalled } from '../../fixtures/installed.js';
+import { succeeds } from '../../fixtures/programs/child.js';
 import { startReplicas } from '../../fixtures/programs/halo-cluster.js';
 import { eventually, HaloServer } from '../../fixtures/programs/halo-server.js';
 import { appliesHere } from '../../fixtures/restricted.js';
@@ -18,7 +18,7 @@ const WITH_OWN_HOSTS =
 
 t.test('a DNS failure is a problem, and the replica still reconnects and serves', async (t) => {
   if (!appliesHere(t, 'a failing name lookup')) return;
-  const canMount = spawnSync('unshare', ['-Urm', 'true']).status === 0;
+  const canMount = succeeds('unshare', ['-Urm', 'true']);
   if (!requireInstalled(t, 'unshare with user namespaces', canMount)) return;
   const site = await startReplicas(0);
   t.teardown(() => site.stop());

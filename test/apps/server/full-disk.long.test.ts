@@ -1,7 +1,5 @@
 /** `halo up` on a small tmpfs that another program fills. */
 
-import { spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
 import {
   appendFileSync,
   mkdirSync,
@@ -14,11 +12,11 @@ import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { WITHIN_MS } from '../../fixtures/gateway/site.js';
 import { matches } from '../../fixtures/match.js';
+import { start, succeeds } from '../../fixtures/programs/child.js';
 import { eventually } from '../../fixtures/programs/halo-server.js';
 import { NewSetup, programPath } from '../../fixtures/programs/new-setup.js';
 
-const canMount =
-  spawnSync('unshare', ['-Urm', 'mount', '-t', 'tmpfs', 'none', '/mnt']).status === 0;
+const canMount = succeeds('unshare', ['-Urm', 'mount', '-t', 'tmpfs', 'none', '/mnt']);
 const skip = canMount ? false : 'this user may not mount anything, even for itself';
 const REASON = { reason: 'A test' };
 
@@ -29,9 +27,8 @@ async function onSmallDisk(t: Test, size: string) {
   mkdirSync(mountPoint);
   const options = `size=${size},nr_inodes=400,mode=700`;
   const script = `mount -t tmpfs -o ${options} none "$1" && echo mounted && exec cat`;
-  const holder = spawn('unshare', ['-Urm', 'sh', '-c', script, 'sh', mountPoint]);
-  t.teardown(() => void holder.stdin.end());
-  await once(holder.stdout, 'data');
+  const holder = start(t, 'unshare', ['-Urm', 'sh', '-c', script, 'sh', mountPoint]);
+  await holder.printed(/mounted\n/);
   const disk = `/proc/${holder.pid}/root${mountPoint}`;
   rmSync(join(setup.home, 'halos/data'), { recursive: true, force: true });
   symlinkSync(disk, join(setup.home, 'halos/data'));

@@ -1,5 +1,3 @@
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import {
   chownSync,
   existsSync,
@@ -19,6 +17,7 @@ import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { claimPort } from '#runtime/threads/exclusive-port.js';
 import { containing, matches } from '../../fixtures/match.js';
+import { runSync, start } from '../../fixtures/programs/child.js';
 import { startHaloCluster } from '../../fixtures/programs/halo-cluster.js';
 import {
   ADMIN_TOKEN,
@@ -247,14 +246,11 @@ t.test('closing the terminal stops the server like SIGTERM', async (t) => {
   const address = '--listen 127.0.0.1:0 --metrics-listen 127.0.0.1:0';
   const command = `exec '${process.execPath}' '${PROGRAM}' serve --data-dir '${data}' ${address}`;
   const words = ['-qec', `${command} --ready-file '${readyFile}'`, '/dev/null'];
-  const terminal = spawn('script', words, { stdio: ['ignore', 'pipe', 'inherit'] });
-  terminal.stdout.resume();
-  t.teardown(() => terminal.kill('SIGKILL'));
+  const terminal = start(t, 'script', words, { stdio: ['ignore', 'pipe', 'inherit'] });
   await eventually(() => existsSync(readyFile), READY_WITHIN_MS);
   const { pid } = JSON.parse(readFileSync(readyFile, 'utf8')) as { pid: number };
   process.kill(pid, 'SIGHUP');
-  const [exitCode] = await once(terminal, 'exit');
-  t.equal(exitCode, 0);
+  t.equal((await terminal.ended()).code, 0);
   t.notOk(existsSync(readyFile), 'the ready file is gone');
 });
 
@@ -300,13 +296,10 @@ t.test('secret files are owner-only, and secrets are never logged', async (t) =>
 });
 
 t.test('PostgreSQL without a signing key file is a usage error', async (t) => {
-  const { spawnSync } = await import('node:child_process');
   const program = new URL('../../../src/cli/halo-server.js', import.meta.url).pathname;
   const file = join(mkdtempSync(join(tmpdir(), 'halo-url-')), 'url');
   writeFileSync(file, 'postgres://127.0.0.1/x');
-  const run = spawnSync(process.execPath, [program, 'serve', '--database-url-file', file], {
-    encoding: 'utf8',
-  });
-  t.equal(run.status, 2);
-  t.match(run.stderr, /signing-key-file/);
+  const run = runSync(process.execPath, [program, 'serve', '--database-url-file', file]);
+  t.equal(run.code, 2);
+  t.match(run.err, /signing-key-file/);
 });

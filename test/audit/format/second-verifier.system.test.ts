@@ -1,22 +1,21 @@
 /** An independent verifier, written in Python from the format page alone, reads the vectors. */
-import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import t from 'tap';
 import { allCases } from '../../fixtures/audit/vectors.js';
 import { requirePrograms } from '../../fixtures/installed.js';
 import { containing, matches } from '../../fixtures/match.js';
+import { runSync } from '../../fixtures/programs/child.js';
 
 const folder = join(process.cwd(), 'test/vectors');
 
 function verify(...args: readonly string[]) {
-  const options = { encoding: 'utf8', timeout: 120_000 } as const;
-  return spawnSync('python3', [join(folder, 'verify.py'), ...args], options);
+  return runSync('python3', [join(folder, 'verify.py'), ...args], { timeout: 120_000 });
 }
 
 t.test('a verifier in another language agrees on every test vector', async (t) => {
   if (!requirePrograms(t, 'python3')) return;
   const run = verify('--cases', join(folder, 'cases.jsonl'));
-  t.equal(run.status, 0, run.stdout + run.stderr);
-  matches(t, run.stdout, containing(`${allCases().length} cases, 0 wrong`));
-  t.equal(verify(join(folder, 'dropped.jsonl')).status, 10);
+  t.equal(run.code, 0, run.out + run.err);
+  matches(t, run.out, containing(`${allCases().length} cases, 0 wrong`));
+  t.equal(verify(join(folder, 'dropped.jsonl')).code, 10);
 });

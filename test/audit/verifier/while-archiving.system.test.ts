@@ -1,5 +1,4 @@
 /** Retention moves records while `halo-verify` reads them, which is not tampering. */
-import { execFileSync } from 'node:child_process';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
@@ -10,6 +9,7 @@ import { ChainBuilder, exportOf } from '../../fixtures/audit/chains.js';
 import { matches } from '../../fixtures/match.js';
 import { findPostgres } from '../../fixtures/postgres/binaries.js';
 import { openDatabases } from '../../fixtures/postgres/database.js';
+import { mustRunSync } from '../../fixtures/programs/child.js';
 
 const SEGMENT = 100;
 /** Four pages of a database. */
@@ -56,7 +56,7 @@ async function inDatabase(): Promise<Log> {
   const { bin, env } = await findPostgres();
   const { name, url } = await databases.database();
   const words = ['--no-psqlrc', '--set=ON_ERROR_STOP=1', databases.server.superuserUrl(name)];
-  const sql = (input: string) => execFileSync(join(bin, 'psql'), words, { env, input });
+  const sql = (input: string) => mustRunSync(join(bin, 'psql'), words, { env, input });
   sql(insertion(0, LIVE));
   const removeBefore = (seq: number): void => {
     if (seq >= LIVE) sql(insertion(LIVE, seq + SEGMENT));

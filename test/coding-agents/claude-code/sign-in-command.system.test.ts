@@ -1,6 +1,5 @@
 /** The script of a sign-in's hook, with real shells and the real `curl`. */
 
-import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { chmodSync } from 'node:fs';
 import type { IncomingHttpHeaders, ServerResponse } from 'node:http';
@@ -18,6 +17,7 @@ import { eventOf, runScript } from '#test/fixtures/agents/sign-in.js';
 import { issuedBy, newAuthority } from '#test/fixtures/http/certificate.js';
 import { requirePrograms } from '#test/fixtures/installed.js';
 import { matches } from '#test/fixtures/match.js';
+import { mustRunSync } from '#test/fixtures/programs/child.js';
 
 const SECRET = hookSecretOf('a refresh token');
 const DECISION = '{"hookSpecificOutput":{"permissionDecision":"deny","reason":"100% \\n $HOME"}}';
@@ -150,7 +150,7 @@ for (const shell of requirePrograms(t, 'curl', 'dash', 'bash', 'ps') ? ['dash', 
     const site = await start(t, shell);
     let processes = '';
     site.respond = (response) => {
-      processes = execFileSync('ps', ['-eww', '-o', 'args'], { encoding: 'utf8' });
+      processes = mustRunSync('ps', ['-eww', '-o', 'args']);
       response.end(DECISION);
     };
     const { err } = await site.run({ SHELLOPTS: 'xtrace' });

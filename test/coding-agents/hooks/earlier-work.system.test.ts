@@ -1,17 +1,17 @@
 /** Which deletes and overwrites lose work, in a real repository. */
-import { execFileSync } from 'node:child_process';
 import { mkdirSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t from 'tap';
 import { bodyOf } from '#apps/halod/hook/event.js';
 import { requirePrograms } from '../../fixtures/installed.js';
+import { mustRunSync } from '../../fixtures/programs/child.js';
 
 t.test('only files from before the session that Git cannot restore count as work', async (t) => {
   if (!requirePrograms(t, 'git')) return;
   const home = t.testdir({ 'transcript.jsonl': '', project: {} });
   const cwd = join(home, 'project');
   const environment = { PATH: process.env['PATH'], HOME: home };
-  const git = (...args: string[]) => execFileSync('git', args, { cwd, env: environment });
+  const git = (...args: string[]) => mustRunSync('git', args, { cwd, env: environment });
   const write = (text: string, ageSeconds: number, ...names: string[]): void => {
     for (const path of names.map((name) => join(cwd, name))) {
       mkdirSync(dirname(path), { recursive: true });

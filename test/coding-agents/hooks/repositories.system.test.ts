@@ -1,16 +1,16 @@
 /** The Git facts of a real repository. */
-import { execFileSync } from 'node:child_process';
 import { appendFileSync, existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { LocalRepositories } from '#apps/halod/hook/repositories.js';
 import { requirePrograms } from '../../fixtures/installed.js';
+import { mustRunSync } from '../../fixtures/programs/child.js';
 
 t.test('a repository is inspected without running what it configures', async (t) => {
   if (!requirePrograms(t, 'git')) return;
   const root = t.testdir({ '.gitattributes': 'a filter=spy\n', a: 'one\n', b: '' });
   const environment = { PATH: process.env['PATH'], HOME: root };
-  const git = (...args: string[]) => execFileSync('git', args, { cwd: root, env: environment });
+  const git = (...args: string[]) => mustRunSync('git', args, { cwd: root, env: environment });
   git('init', '-qb', 'fix');
   git('add', '.');
   git('-c', 'user.name=a', '-c', 'user.email=a@example.com', 'commit', '-qm', 'a');
@@ -35,7 +35,7 @@ t.test('deleting a branch loses only commits that exist nowhere else', async (t)
   if (!requirePrograms(t, 'git')) return;
   const root = t.testdir();
   const environment = { PATH: process.env['PATH'], HOME: root };
-  const git = (...args: string[]) => execFileSync('git', args, { cwd: root, env: environment });
+  const git = (...args: string[]) => mustRunSync('git', args, { cwd: root, env: environment });
   const author = ['-c', 'user.name=a', '-c', 'user.email=a@example.com'];
   const commit = (text: string) => git(...author, 'commit', '--allow-empty', '-qm', text);
   const loses = (...names: string[]) =>

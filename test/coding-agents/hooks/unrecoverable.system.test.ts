@@ -1,5 +1,4 @@
 /** The fact `unrecoverable`, for every tool, in a real repository. */
-import { execFileSync } from 'node:child_process';
 import {
   appendFileSync,
   existsSync,
@@ -17,6 +16,7 @@ import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
 import { bodyOf } from '#apps/halod/hook/event.js';
 import { requirePrograms } from '../../fixtures/installed.js';
+import { mustRunSync } from '../../fixtures/programs/child.js';
 
 const TEXT = 'one\ntwo\nthree\nfour\nfive\n';
 
@@ -91,7 +91,7 @@ class Project {
   }
 
   git(...args: string[]): void {
-    execFileSync('git', args, { cwd: this.cwd, env: this.environment });
+    mustRunSync('git', args, { cwd: this.cwd, env: this.environment });
   }
 }
 

@@ -1,11 +1,11 @@
 /** Compares our parser with PowerShell's own, which parses the commands and runs none of them. */
-import { execFileSync } from 'node:child_process';
 import t from 'tap';
 import { cmdletOf } from '#coding-agents/shell/powershell/cmdlets.js';
 import { parsePowerShell } from '#coding-agents/shell/powershell/parser.js';
 import { type Command, literalOf } from '#coding-agents/shell/powershell/syntax.js';
 import { COMMANDS } from '../../apps/halo/fixtures/shell-commands.js';
 import { requirePrograms } from '../../fixtures/installed.js';
+import { mustRunSync } from '../../fixtures/programs/child.js';
 import { EVERYDAY, HARMFUL, SYNTAX } from './fixtures/powershell-commands.js';
 
 /** Null for a source with errors. Otherwise, its commands and the targets of its redirections. */
@@ -69,8 +69,8 @@ if (requirePrograms(t, 'pwsh')) {
   const own = [...SYNTAX, ...[...EVERYDAY, ...HARMFUL].map(({ powerShell }) => powerShell)];
   const sources = [...own, ...Object.values(COMMANDS).flat()];
   const env = { PATH: process.env['PATH'], HOME: t.testdir(), POWERSHELL_TELEMETRY_OPTOUT: '1' };
-  const options = { env, input: JSON.stringify(sources), encoding: 'utf8' } as const;
-  const output = execFileSync('pwsh', ['-NoProfile', '-Command', PARSE], options);
+  const options = { env, input: JSON.stringify(sources) };
+  const output = mustRunSync('pwsh', ['-NoProfile', '-Command', PARSE], options);
   const { readings, aliases } = JSON.parse(output);
 
   t.test('both parsers find the same errors, commands, arguments and redirections', async (t) => {

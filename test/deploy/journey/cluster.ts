@@ -39,8 +39,8 @@ export class Cluster {
       server: { replicas: 2, trustedProxies: ['127.0.0.1/32'] },
       gateway: { serverUrl: await cluster.startService(t, 'halos') },
     }).manifests;
-    const { status, stderr } = cluster.pods.run(cluster.all('Job')[0]!, cluster.objects);
-    if (status !== 0) throw new Error(stderr);
+    const { code, err } = cluster.pods.run(cluster.all('Job')[0]!, cluster.objects);
+    if (code !== 0) throw new Error(err);
     // A gateway is not ready before a server is, so its deadline would include the servers' start.
     for (const name of ['halos', 'halos-gateway']) {
       const set = cluster.all('StatefulSet').find(({ metadata }) => metadata.name === name)!;

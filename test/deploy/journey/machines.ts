@@ -1,11 +1,9 @@
-/** A company's setup on machines behind its Caddyfile: as `halo up`, or as the systemd units. */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { appendFileSync, cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Test } from 'tap';
 import { WITHIN_MS } from '../../fixtures/gateway/site.js';
-import { eventually, HaloServer } from '../../fixtures/programs/halo-server.js';
+import { start } from '../../fixtures/programs/child.js';
+import { HaloServer } from '../../fixtures/programs/halo-server.js';
 import { ROOT } from '../fixtures/chart.js';
 import { unitValues } from '../fixtures/units.js';
 import type { Company } from './company.js';
@@ -91,19 +89,9 @@ async function startCaddy(
   // `freePort` reserves a port by holding it for UDP, which HTTP/3 would need.
   const options = 'admin off\nauto_https disable_redirects\nservers {\nprotocols h1 h2\n}';
   writeFileSync(join(home, 'Caddyfile'), `{\n${options}\n}\n${site}`);
-  const caddy = spawn('caddy', ['run'], { cwd: home, env: environment });
-  const closed = once(caddy, 'close');
-  let log = '';
-  caddy.stderr.on('data', (text) => {
-    log += text;
-  });
-  const stop = async () => {
-    caddy.kill('SIGKILL');
-    await closed;
+  const caddy = start(t, 'caddy', ['run'], { cwd: home, env: environment });
+  await caddy.printed(/serving initial configuration/, WITHIN_MS);
+  return async () => {
+    await caddy.stop('SIGKILL');
   };
-  t.teardown(stop);
-  const isSettled = () => caddy.exitCode !== null || log.includes('serving initial configuration');
-  await eventually(isSettled, WITHIN_MS, 'Caddy');
-  if (caddy.exitCode !== null) throw new Error(log);
-  return stop;
 }

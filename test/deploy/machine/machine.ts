@@ -1,11 +1,9 @@
-/** An emulated Debian machine without a network device, from `build-system` and `pack-supplies`. */
-import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Test } from 'tap';
 import { requireInstalled, requirePrograms } from '#test/fixtures/installed.js';
+import { Child, mustRunSync } from '#test/fixtures/programs/child.js';
 import { eventually } from '#test/fixtures/programs/halo-server.js';
 import type { AgentMessage } from './guest/agent.js';
 
@@ -39,7 +37,7 @@ export class Job {
 
 export class Machine {
   private readonly folder = mkdtempSync(join(FOLDER, 'run-'));
-  private emulator: ChildProcess | undefined;
+  private emulator: Child | undefined;
   private stopped: Promise<unknown> = Promise.resolve();
   private jobs: Job[] = [];
   private daysAhead = 0;
@@ -50,11 +48,8 @@ export class Machine {
     if (!requirePrograms(t, EMULATOR) || !requireInstalled(t, 'MACHINE_DIR', isBuilt)) return;
     const machine = new Machine();
     t.teardown(() => machine.cutPower());
-    process.once('exit', () => {
-      machine.emulator?.kill('SIGKILL');
-      rmSync(machine.folder, { recursive: true });
-    });
-    execFileSync('cp', ['--sparse=always', join(FOLDER, 'system.img'), machine.folder]);
+    process.once('exit', () => rmSync(machine.folder, { recursive: true }));
+    mustRunSync('cp', ['--sparse=always', join(FOLDER, 'system.img'), machine.folder]);
     await machine.boot();
     return machine;
   }
@@ -64,7 +59,7 @@ export class Machine {
     await this.stopped;
     const booting = new Job('the boot');
     const jobs = [booting];
-    const emulator = spawn(EMULATOR, this.options(), {
+    const emulator = new Child(EMULATOR, this.options(), {
       cwd: this.folder,
       stdio: ['pipe', 'pipe', 'inherit'],
     });
@@ -75,7 +70,7 @@ export class Machine {
       jobs[job]!.output += text;
       jobs[job]!.code = code;
     });
-    this.stopped = once(emulator, 'close').then(() => {
+    this.stopped = emulator.ended().then(() => {
       this.emulator = undefined;
       for (const job of jobs) job.code ??= -1;
     });
@@ -88,7 +83,7 @@ export class Machine {
 
   /** Loses the machine's page cache. Its disk has no write cache to lose. */
   async cutPower(): Promise<void> {
-    this.emulator?.kill('SIGKILL');
+    this.emulator?.signal('SIGKILL');
     await this.stopped;
   }
 
@@ -96,7 +91,7 @@ export class Machine {
   start(script: string): Job {
     if (this.emulator === undefined) throw new Error('the machine is off');
     const job = new Job(script);
-    this.emulator.stdin?.write(`${JSON.stringify({ job: this.jobs.length, script })}\n`);
+    this.emulator.stdin.write(`${JSON.stringify({ job: this.jobs.length, script })}\n`);
     this.jobs.push(job);
     return job;
   }

@@ -1,11 +1,8 @@
 /** `curl --http2`, Java's `HttpClient` and nginx get the same results from both front ends. */
-import { execFile, spawn } from 'node:child_process';
 import { hash } from 'node:crypto';
-import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 import t, { type Test } from 'tap';
 import { chooseFront } from '#http/front/choose-front.js';
 import { hasNginx } from '../../fixtures/http/nginx.js';
@@ -13,6 +10,7 @@ import { TESTED_FRONT } from '../../fixtures/http/tested-front.js';
 import { WireClient } from '../../fixtures/http/wire-client.js';
 import { requireInstalled, requirePrograms } from '../../fixtures/installed.js';
 import { freePort } from '../../fixtures/postgres/server.js';
+import { mustRun, run, start } from '../../fixtures/programs/child.js';
 import { eventually } from '../../fixtures/programs/halo-server.js';
 import { bytesOf, echoOf, ProbeServer } from './fixtures/probe-server.js';
 
@@ -23,7 +21,6 @@ const BODY = bytesOf(70_000);
 const LARGE = 8_000_000;
 /** No proxy variable may send a request anywhere but to loopback. */
 const env = { PATH: process.env['PATH'] };
-const run = promisify(execFile);
 
 type How = 'none' | 'length' | 'chunked' | 'expect';
 type Case = readonly [method: string, target: string, how: How, expected: string];
@@ -65,8 +62,8 @@ async function byCurl(folder: string, port: number): Promise<string[]> {
     writeFileSync(received, '');
     const ended = await run('curl', [...common, ...body, `http://127.0.0.1:${port}${target}`], {
       env,
-    }).catch(() => undefined);
-    results.push(ended ? whole(Number(ended.stdout), readFileSync(received)) : 'cut');
+    });
+    results.push(ended.code === 0 ? whole(Number(ended.out), readFileSync(received)) : 'cut');
   }
   return results;
 }
@@ -75,7 +72,7 @@ async function byJava(folder: string, port: number): Promise<string[]> {
   const requests = CASES.map(
     ([method, target, how]) => `${method} http://127.0.0.1:${port}${target} ${how}`,
   );
-  const { stdout } = await run('java', [JAVA_PROBE, join(folder, 'body'), ...requests], { env });
+  const stdout = await mustRun('java', [JAVA_PROBE, join(folder, 'body'), ...requests], { env });
   return stdout.trim().split('\n');
 }
 
@@ -100,12 +97,8 @@ async function startProxy(t: Test, folder: string, upstream: number, version: st
       }
     }`,
   );
-  const nginx = spawn('/usr/sbin/nginx', ['-c', file], { stdio: 'ignore' });
-  const exited = once(nginx, 'exit');
-  t.teardown(async () => {
-    nginx.kill();
-    await exited;
-  });
+  // After SIGKILL, the workers of nginx would keep running.
+  start(t, '/usr/sbin/nginx', ['-c', file], { stdio: 'ignore', killSignal: 'SIGTERM' });
   const isListening = () =>
     WireClient.connect(port).then(
       (client) => client.socket.destroy().destroyed,

@@ -1,6 +1,5 @@
 /** The gateway and the vendors' SDKs call one mock cloud, with the real credential chains. */
 
-import { execFile } from 'node:child_process';
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { AnthropicFoundry } from '@anthropic-ai/foundry-sdk';
@@ -15,6 +14,7 @@ import { COST, TEXT } from '#test/fixtures/gateway/replies.js';
 import { GatewaySite, MODELS, PROGRAM, writeGatewayFiles } from '#test/fixtures/gateway/site.js';
 import type { ProviderCall } from '#test/fixtures/gateway/stand-in.js';
 import { matches } from '#test/fixtures/match.js';
+import { run } from '#test/fixtures/programs/child.js';
 
 const site = await GatewaySite.start(t);
 const cloud = await MockCloud.start();
@@ -237,11 +237,7 @@ async function check(providers: object[], more: object = {}) {
   );
   const file = join(directory, 'gateway.yaml');
   const args = ['--require', recorder, PROGRAM, 'check', '--connect', '--config-file', file];
-  const [code, out] = await new Promise<[unknown, string]>((resolve) => {
-    execFile(process.execPath, args, { env: { ...environment, ...more } }, (error, stdout) =>
-      resolve([error?.code ?? 0, stdout]),
-    );
-  });
+  const { code, out } = await run(process.execPath, args, { env: { ...environment, ...more } });
   const loaded = readFileSync(list, 'utf8').match(/(?<=chunks\/cloud-)(?:aws|azure|google)/g);
   return { code, out, loaded: [...new Set(loaded)].sort() };
 }

@@ -1,7 +1,7 @@
 /** `cloud.credentialsFile`, which reaches Google's library through one of its private fields. */
-import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import t from 'tap';
+import { runSync } from '#test/fixtures/programs/child.js';
 
 /** Obtains a token with the file in its argument, and prints the refresh token that it sent. */
 const SCRIPT = `
@@ -20,9 +20,9 @@ t.test('a named file replaces the ambient credential, without a warning', async 
   const env = { GOOGLE_APPLICATION_CREDENTIALS: join(folder, 'ambient') };
   const obtain = (...file: string[]) => {
     const args = ['--input-type=module', '--eval', SCRIPT, ...file];
-    const { stdout, stderr } = spawnSync(process.execPath, args, { env, encoding: 'utf8' });
-    return { stdout, stderr };
+    const { out, err } = runSync(process.execPath, args, { env });
+    return { out, err };
   };
-  t.strictSame(obtain(join(folder, 'named')), { stdout: 'named\n', stderr: '' });
-  t.strictSame(obtain(), { stdout: 'ambient\n', stderr: '' });
+  t.strictSame(obtain(join(folder, 'named')), { out: 'named\n', err: '' });
+  t.strictSame(obtain(), { out: 'ambient\n', err: '' });
 });

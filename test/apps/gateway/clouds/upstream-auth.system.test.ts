@@ -1,5 +1,4 @@
 /** Corporate proxies, and the ways in which the gateway authenticates to an MCP server. */
-import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -19,6 +18,7 @@ import {
 import type { ProviderCall } from '#test/fixtures/gateway/stand-in.js';
 import { selfSigned } from '#test/fixtures/http/certificate.js';
 import { matches } from '#test/fixtures/match.js';
+import { run } from '#test/fixtures/programs/child.js';
 
 const site = await GatewaySite.start(t, {
   'schema.cedarschema': `entity User; entity Agent; entity Mcp_Server;
@@ -92,8 +92,7 @@ t.test('TLS is verified through the proxy, which token requests use too', async 
   const { config } = withServer({ ...PROXY, url: `https://${host}/mcp`, oauth });
   const directory = writeGatewayFiles(site.directory, '', { ...config, providers: [], models: [] });
   const args = [PROGRAM, 'check', '--connect', '--config-file', join(directory, 'gateway.yaml')];
-  const check = (env: NodeJS.ProcessEnv) =>
-    new Promise((resolve) => execFile(process.execPath, args, { env }, (_, out) => resolve(out)));
+  const check = async (env: NodeJS.ProcessEnv) => (await run(process.execPath, args, { env })).out;
   t.match(await check({ NODE_EXTRA_CA_CERTS: file('ca.pem', cert) }), /ok +ops: /);
   t.strictSame(tunnels, [host, host]);
   t.match(await check({}), /failed +ops: .*SELF_SIGNED_CERT/);

@@ -2,7 +2,6 @@
  * Takes `halod` from enrollment to `--undo`. It runs only on Windows: in the hosted workflow, and
  * under Wine in `wine.long.test.ts`, which passes a real server or the `halod` of release 1.1.
  */
-import { execFile } from 'node:child_process';
 import {
   appendFileSync,
   copyFileSync,
@@ -21,6 +20,7 @@ import { windowsEnrollment } from '#actors/devices/windows-enrollment.js';
 import { readTable } from '#coding-agents/settings/read-settings.js';
 import { isOnPath } from '#test/fixtures/installed.js';
 import { matches } from '#test/fixtures/match.js';
+import { Child } from '#test/fixtures/programs/child.js';
 import { type Ended, programPath } from '#test/fixtures/programs/new-setup.js';
 import { acceptingServer, ENROLLMENT_TOKEN } from '../fixtures/accepting-server.js';
 import { serve } from '../fixtures/scripted-server.js';
@@ -46,18 +46,10 @@ const env = {
   HOME: join(home, 'network'),
 };
 
-/**
- * Does not iterate over the output streams. That would close a pipe while another of Node's threads
- * flushes it, which can crash the server of Wine 8.
- */
 function run([file = '', ...args]: readonly string[], input = ''): Promise<Ended> {
   const options = { env, cwd: home, shell: args.length === 0, windowsHide: true };
-  return new Promise((resolve) => {
-    const child = execFile(file, args, options, (error, out, err) =>
-      resolve({ code: child.exitCode, out, err: error?.syscall ? error.message : err }),
-    );
-    child.stdin?.on('error', () => undefined).end(input);
-  });
+  const child = new Child(file, args, { ...options, input });
+  return child.ended().catch((error) => ({ code: -1, out: '', err: error.message }));
 }
 
 const halod = (...args: string[]) => run([process.execPath, program, ...args]);

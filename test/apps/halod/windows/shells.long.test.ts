@@ -1,10 +1,9 @@
 /** The hooks that setup writes on Windows, in this system's PowerShell 7 and Bash. */
-import { execFile } from 'node:child_process';
 import { join } from 'node:path';
-import { text } from 'node:stream/consumers';
 import t from 'tap';
 import { requirePrograms } from '#test/fixtures/installed.js';
 import { matches } from '#test/fixtures/match.js';
+import { run } from '#test/fixtures/programs/child.js';
 import { simulatedLaptop } from '../fixtures/simulated-laptop.js';
 
 const SHELLS = [
@@ -26,11 +25,11 @@ if (requirePrograms(t, 'pwsh', 'bash')) {
       const tool_input = { file_path: join(home, '.halod/device.json') };
       for (const [shell, ...options] of SHELLS) {
         const args = [...options, hooks.PreToolUse[0].hooks[0].command];
-        const child = execFile(shell, args, { env: { PATH: process.env['PATH'], HOME: home } });
-        child.stdin!.end(
-          JSON.stringify({ session_id: 's', cwd: home, tool_name: 'Read', tool_input }),
-        );
-        const { hookSpecificOutput } = JSON.parse(await text(child.stdout!));
+        const { out } = await run(shell, args, {
+          env: { PATH: process.env['PATH'], HOME: home },
+          input: JSON.stringify({ session_id: 's', cwd: home, tool_name: 'Read', tool_input }),
+        });
+        const { hookSpecificOutput } = JSON.parse(out);
         t.equal(hookSpecificOutput.permissionDecision, 'deny', shell);
       }
     });

@@ -4,7 +4,6 @@
  * itself in a network namespace that has only loopback, so it can use the usual ports. The laptop
  * has managed settings of its own, which exist only in the client's mount namespace.
  */
-import { execFileSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import {
@@ -29,6 +28,7 @@ import { Terminal } from '#test/fixtures/hooks/terminal.js';
 import { startChromium } from '#test/fixtures/http/chromium.js';
 import { IdentityProvider } from '#test/fixtures/http/identity-provider.js';
 import { containing, matches } from '#test/fixtures/match.js';
+import { mustRunSync } from '#test/fixtures/programs/child.js';
 import { startHaloCluster } from '#test/fixtures/programs/halo-cluster.js';
 import { eventually, type HaloServer, pause } from '#test/fixtures/programs/halo-server.js';
 import { NewSetup } from '#test/fixtures/programs/new-setup.js';
@@ -480,7 +480,7 @@ async function testLeaver(t: Test, { server }: Company, laptop: Laptop): Promise
 }
 
 if (isIsolated()) {
-  execFileSync('ip', ['address', 'add', `${ADDRESS}/32`, 'dev', 'lo']);
+  mustRunSync('ip', ['address', 'add', `${ADDRESS}/32`, 'dev', 'lo']);
   const company = await startCompany(t);
   const laptop = newLaptop(t, company);
   const steps = {
