@@ -1,11 +1,11 @@
 /** Divides the selected test files among processes, in the order in which those start. */
 import { MORE_ROUNDS } from './more-rounds.js';
-import { isBasic, listTestFiles, type Selection, suiteOf } from './selection.js';
+import { listTestFiles, type Selection, suiteOf } from './selection.js';
 import { ALWAYS_QUICK, SLOW } from './slow-files.js';
 import { ALONE, OWN_PROCESS, SLOWEST, TIMED } from './special-files.js';
 
 /** About a minute of CPU time, which pays for loading and compiling the modules once. */
-const FILES_PER_PROCESS_MAX = { slow: 10, quick: 60 };
+const FILES_PER_PROCESS_MAX = { system: 5, slow: 10, quick: 60 };
 /** The last groups shrink to this share of the limit, so that the processes end together. */
 const SMALLEST_GROUP_SHARE = 0.3;
 
@@ -53,7 +53,8 @@ function longVariablesOf(name: string): Job['variables'] {
 function jobsOf(names: readonly string[], selection: Selection): Job[] {
   const separate = [...SLOWEST, ...OWN_PROCESS, ...TIMED, ...ALONE];
   const isLong = (name: string) => selection.suites.includes('long') || suiteOf(name) === 'long';
-  const isSeparate = (name: string) => isLong(name) || !isBasic(name) || separate.includes(name);
+  const isSeparate = (name: string) =>
+    isLong(name) || suiteOf(name) === 'machine' || separate.includes(name);
   const jobs = names
     .filter(isSeparate)
     .map((name) => jobOf([name], isLong(name) ? longVariablesOf(name) : {}));

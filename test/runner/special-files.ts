@@ -10,6 +10,7 @@ export const SLOWEST = [
   'compatibility/last-release.system',
   'http/front/every-listener.system',
   'apps/halod/setup.system',
+  'apps/halod/old-node.system',
   'simulation/short-run.system',
   'actors/audit-export/server.system',
   'storage/file-crash.system',
@@ -31,6 +32,8 @@ export const SLOWEST = [
 /** These measure the heap or change the state of their process, so they do not share one. */
 export const OWN_PROCESS = [
   'actors/sessions/memory',
+  'apps/gateway/clouds/clouds.system',
+  'apps/gateway/sdks.system',
   'runtime/supervisor',
   'simulation/simulator',
   'storage/postgres-connection',
