@@ -2,7 +2,6 @@
 import { copyFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Test } from 'tap';
-import { avoidMidnight } from '../apps/halo/fixtures/midnight.js';
 import { RELEASE_1_1 } from '../apps/server/fixtures/released-build.js';
 import { matches } from '../fixtures/match.js';
 import { freePort } from '../fixtures/postgres/server.js';
@@ -12,7 +11,6 @@ import type { Release } from './release.js';
 const AGENTS = ['claude-code', 'codex'];
 
 export async function checkSetup(t: Test, release: Release): Promise<void> {
-  await avoidMidnight();
   const setup = await NewSetup.open(t);
   // The agents' settings name the addresses and the path of `halod`, so these outlast the upgrade.
   const addresses: string[] = [];
@@ -25,6 +23,7 @@ export async function checkSetup(t: Test, release: Release): Promise<void> {
   };
   install((name) => release.program(name));
   await setup.init(['anthropic', 'openai']);
+  setup.moveToNoon();
   await setup.up(addresses);
   const { token } = await setup.admin('POST', '/enrollment-tokens', { user: 'ann' });
   writeFileSync(join(setup.home, 'token'), token);

@@ -2,16 +2,17 @@
  * Follows the numbered steps with which each guide begins, on one setup, and compares their output
  * with the page's. A mock replaces the providers and the MCP server, and `claude` is simulated.
  */
+
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
 import { parse, stringify } from 'yaml';
 import { signIn } from '#coding-agents/claude-code/sign-in.js';
-import { avoidMidnight } from '../apps/halo/fixtures/midnight.js';
 import { call, streamOf } from '../fixtures/gateway/client.js';
 import { TestMcpServer } from '../fixtures/gateway/mcp-server.js';
 import { PROVIDER_KEY, WITHIN_MS } from '../fixtures/gateway/site.js';
 import { containing, matches } from '../fixtures/match.js';
+import { budgetsAtNoon, NOON_ZONE } from '../fixtures/noon-zone.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
 import { NewSetup } from '../fixtures/programs/new-setup.js';
 import { CHECKOUT_PATH } from './checkout-path.js';
@@ -65,8 +66,6 @@ async function useAgent(setup: NewSetup): Promise<void> {
   await setup.spawn('sh', ['-c', `echo "$EVENT" | (${hook})`], { EVENT });
 }
 
-await avoidMidnight();
-
 t.test('each guide begins with steps that show an output', async (t) => {
   const outputOf = (guide: string) => blocksOf(guide).find(({ language }) => language === 'text');
   for (const guide of GUIDES.filter((name) => name !== SIGN_IN)) t.ok(outputOf(guide), guide);
@@ -78,6 +77,7 @@ t.test('each guide begins with steps that show an output', async (t) => {
 
 t.test('the steps print what the guides show', async (t) => {
   const setup = await NewSetup.init(t, ['anthropic']);
+  setup.moveToNoon();
   // The fixture observes, but the guides show the default.
   setup.edit('halos/policy/halos.yaml', (text) => text.replace('mode: observe', 'mode: enforce'));
   const mcp = await new TestMcpServer().listen();
@@ -90,7 +90,8 @@ t.test('the steps print what the guides show', async (t) => {
     text.replaceAll(/# - \S+\/mcp\/docs/g, `- ${setup.ready.gatewayUrl}/mcp/ops`),
   );
   const localized = (text: string): string =>
-    text
+    budgetsAtNoon(text)
+      .replaceAll('Europe/Berlin', NOON_ZONE)
       .replaceAll('http://127.0.0.1:8100', setup.ready.gatewayUrl)
       .replace('https://api.openai.com', setup.provider.url)
       .replace('https://ops.example.com/mcp', mcp.url);

@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { NOT_TAKEN } from '#actors/shadow-budget/contract.js';
-import { avoidMidnight } from '../apps/halo/fixtures/midnight.js';
 import { matches } from '../fixtures/match.js';
 import { completing, openProvider } from '../fixtures/mocks/provider.js';
 import { run } from '../fixtures/programs/child.js';
@@ -21,9 +20,6 @@ function block(text: string): string {
   if (found.length !== 1) throw new Error(`${found.length} blocks have ${text}`);
   return found[0]!.replaceAll(/^halo-shadow/gm, `${process.execPath} ${PROGRAM}`);
 }
-
-// The worker's budget is per calendar period.
-await avoidMidnight();
 
 t.test('the documented commands lead from an empty folder to a comparison', async (t) => {
   const provider = await openProvider(t, { 'gpt-4o-mini': completing('A lock.', [12, 3]) });

@@ -3,6 +3,7 @@
  * with the pages'. Addresses and secrets differ, and `caddy` and `claude` are simulated from the
  * files that Halos writes for them.
  */
+
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, request } from 'node:http';
@@ -11,13 +12,13 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import t from 'tap';
-import { avoidMidnight } from '../apps/halo/fixtures/midnight.js';
 import { call, streamOf } from '../fixtures/gateway/client.js';
 import { PROVIDER_KEY, WITHIN_MS } from '../fixtures/gateway/site.js';
 import { StandIn } from '../fixtures/gateway/stand-in.js';
 import { Browser } from '../fixtures/http/browser.js';
 import { CLIENT_SECRET, IdentityProvider } from '../fixtures/http/identity-provider.js';
 import { containing, matches } from '../fixtures/match.js';
+import { budgetsAtNoon, moveToNoon } from '../fixtures/noon-zone.js';
 import { startPostgres } from '../fixtures/postgres/server.js';
 import { Child, mustRun } from '../fixtures/programs/child.js';
 import { eventually } from '../fixtures/programs/halo-server.js';
@@ -31,8 +32,6 @@ const STEPS = [
 ];
 const PUBLIC_URL = 'https://halo.example.com';
 
-// The page's budgets and spend reports are per calendar period.
-await avoidMidnight();
 const root = realpathSync(mkdtempSync(join(tmpdir(), 'halos-tutorial-')));
 const bin = join(root, 'bin');
 const server = join(root, 'server');
@@ -87,7 +86,7 @@ function read(...path: string[]): string {
 }
 
 function localized(text: string): string {
-  return text
+  return budgetsAtNoon(text)
     .replaceAll(PUBLIC_URL, origin)
     .replace('https://login.example.com', identityProvider.issuer)
     .replace('CLIENT-SECRET', CLIENT_SECRET)
@@ -105,6 +104,8 @@ async function shell(script: string, cwd = setup, input?: string): Promise<strin
 async function init(script: string): Promise<void> {
   const options = `--provider-key-file key --provider-url ${models.url}/v1`;
   await shell(script.replace('\n', ` ${options}\n`), server);
+  // The page's budgets and spend reports are per calendar period.
+  moveToNoon(join(setup, 'policy'));
   for (const name of ['server.env', 'gateway.yaml']) {
     writeFileSync(join(setup, name), read(setup, name).replaceAll(PUBLIC_URL, origin));
   }

@@ -1,13 +1,14 @@
 /** Direct messages from a real server to a mock of Slack, on both backends. */
+
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
-import { avoidMidnight } from '#test/apps/halo/fixtures/midnight.js';
 import { writeFiles } from '#test/fixtures/hooks/starter.js';
 import { containing, matches } from '#test/fixtures/match.js';
 import { BOT_TOKEN, MockSlack } from '#test/fixtures/mocks/slack-api.js';
 import { startReplicas } from '#test/fixtures/programs/halo-cluster.js';
 import { eventually, HaloServer, newInstallation } from '#test/fixtures/programs/halo-server.js';
+import { budgetsAtNoon } from '../../fixtures/noon-zone.js';
 
 const URL = 'https://halo.example';
 const WITHIN_MS = 45_000;
@@ -23,10 +24,10 @@ const POLICY = {
     leads: [${LEA}, guest@example.com, gone@example.com, unknown@example.com, ${MAX}, ${ANN}]
   - {name: other, users: [bob@example.com], leads: [eve@example.com]}
 `,
-  'budgets.yaml': `budgets:
+  'budgets.yaml': budgetsAtNoon(`budgets:
   - {name: spend, per: user, unit: microusd, period: day, limit: $100, leadsMayAdd: $30}
   - {name: team, per: team, unit: microusd, period: day, limit: $1000}
-`,
+`),
 };
 
 async function storageOf(t: Test, backend: string) {
@@ -71,7 +72,6 @@ async function openSite(t: Test, backend: string) {
 
 for (const backend of ['files', 'PostgreSQL']) {
   t.test(`no message is lost, and no confirmed one is repeated: ${backend}`, async (t) => {
-    await avoidMidnight();
     const site = await openSite(t, backend);
     const { slack } = site;
     const admin = async (method: string, path: string, body?: object) =>

@@ -3,15 +3,14 @@ import { hash } from 'node:crypto';
 import { chmodSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
-import { avoidMidnight } from '../../apps/halo/fixtures/midnight.js';
 import { call, PATHS, requestFor } from '../../fixtures/gateway/client.js';
 import { containing, matches } from '../../fixtures/match.js';
 import { NewSetup } from '../../fixtures/programs/new-setup.js';
 
 const SCIM_TOKEN = 'a-scim-token-for-tests-of-40-characters0';
 const TEAMS = 'halos/policy/teams.yaml';
-await avoidMidnight();
 const setup = await NewSetup.init(t, ['anthropic']);
+setup.moveToNoon();
 const directory = join(setup.home, 'halos/policy');
 // A small policy loads faster, and these tests load many.
 for (const name of readdirSync(directory)) {

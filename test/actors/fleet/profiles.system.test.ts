@@ -7,7 +7,6 @@ import t from 'tap';
 import { runHalo } from '#apps/halo/program.js';
 import { runHalod } from '#apps/halod/program.js';
 import { packageVersion } from '#command-line/program/version.js';
-import { avoidMidnight } from '../../apps/halo/fixtures/midnight.js';
 import { WITHIN_MS } from '../../fixtures/gateway/site.js';
 import { matches } from '../../fixtures/match.js';
 import {
@@ -37,8 +36,8 @@ const profiles = {
     v3: { base: denying('Write', { enabledPlugins: { 'a@b': true } }) },
   },
 };
-await avoidMidnight();
 const site = await NewSetup.init(t, ['anthropic']);
+site.moveToNoon();
 Object.assign(site.environment, QUICK_RELEASES);
 writePolicy(site, {
   'teams.yaml': {

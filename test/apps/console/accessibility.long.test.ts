@@ -3,13 +3,10 @@ import t from 'tap';
 import { hasChromium, startChromium } from '../../fixtures/http/chromium.js';
 import { ConsoleTab } from '../../fixtures/http/console-tab.js';
 import { requireInstalled } from '../../fixtures/installed.js';
-import { avoidMidnight } from '../halo/fixtures/midnight.js';
 import { runJourneys } from './journeys.js';
 import { OTHER_SCREENS, seedMarkup, startConsoleServer } from './screens.js';
 
 if (requireInstalled(t, 'chromium', hasChromium())) {
-  // The journeys use a weekly budget.
-  await avoidMidnight();
   const chromium = await startChromium([], 0);
   t.teardown(() => chromium.stop());
 

@@ -1,9 +1,11 @@
 /** A company of 150 users, 8 teams and 40 API keys, with a month of calls. */
+
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Test } from 'tap';
 import { DAY_MS } from '#runtime/time/units.js';
 import { scimOf } from '../../fixtures/http/scim-client.js';
+import { budgetsAtNoon } from '../../fixtures/noon-zone.js';
 import { HaloServer, newInstallation } from '../../fixtures/programs/halo-server.js';
 
 const SCIM_TOKEN = 'a-scim-token-for-tests-of-40-characters0';
@@ -38,7 +40,7 @@ export async function startCompany(t: Test): Promise<HaloServer> {
   const teams = TEAMS.map((name) => `  - {name: ${name}, groups: [okta-${name}]}\n`);
   const files = {
     'teams.yaml': `teams:\n${teams.join('')}`,
-    'budgets.yaml': BUDGETS,
+    'budgets.yaml': budgetsAtNoon(BUDGETS),
     'roles.yaml': 'admin: {users: [aadams@northwind.example]}\n',
   };
   for (const [name, text] of Object.entries(files)) writeFileSync(join(policy, name), text);

@@ -4,7 +4,6 @@ import { type Chromium, hasChromium, startChromium } from '../../fixtures/http/c
 import { ConsoleTab } from '../../fixtures/http/console-tab.js';
 import { requireInstalled } from '../../fixtures/installed.js';
 import type { HaloServer } from '../../fixtures/programs/halo-server.js';
-import { avoidMidnight } from '../halo/fixtures/midnight.js';
 import { runJourneys } from './journeys.js';
 import { MARKUP, OTHER_SCREENS, seedMarkup, startConsoleServer } from './screens.js';
 
@@ -61,8 +60,6 @@ async function lazyScreens(t: Test, chromium: Chromium, server: HaloServer): Pro
 }
 
 if (requireInstalled(t, 'chromium', hasChromium())) {
-  // The journeys use a weekly budget.
-  await avoidMidnight();
   const chromium = await startChromium([], 0);
   t.teardown(() => chromium.stop());
 

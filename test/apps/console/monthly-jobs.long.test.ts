@@ -4,7 +4,6 @@
  */
 import { join } from 'node:path';
 import t from 'tap';
-import { avoidMidnight } from '../../apps/halo/fixtures/midnight.js';
 import { hasChromium, startChromium } from '../../fixtures/http/chromium.js';
 import { ConsoleTab } from '../../fixtures/http/console-tab.js';
 import { requireInstalled } from '../../fixtures/installed.js';
@@ -127,7 +126,6 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
   });
 
   t.test('change each part of a raised limit', async (t) => {
-    await avoidMidnight();
     const user = 'badams@northwind.example';
     const { credential: token } = await server.enroll(user);
     const request = { token, body: { amount: 20e6, reason: 'A migration.' } };

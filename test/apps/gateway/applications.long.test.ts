@@ -12,7 +12,6 @@ import type { ProviderCall } from '#test/fixtures/gateway/stand-in.js';
 import { reportMissing } from '#test/fixtures/installed.js';
 import { eventually } from '#test/fixtures/programs/halo-server.js';
 import { NewSetup } from '#test/fixtures/programs/new-setup.js';
-import { avoidMidnight } from '../halo/fixtures/midnight.js';
 
 const AT_ONCE = 50;
 const GPT = 'gpt-4o';
@@ -55,8 +54,8 @@ t.test(
   async (t) => {
     const directory = process.env['NEWEST_SDKS_DIR'];
     if (directory === undefined) return reportMissing(t, 'NEWEST_SDKS_DIR');
-    await avoidMidnight();
     const setup = await NewSetup.init(t, ['anthropic', 'openai']);
+    setup.moveToNoon();
     const rate = 'unit: tokens, period: 1min, limit: 100000';
     const rateLimit = `{name: tpm, per: user, ${rate}, models: [${GPT}]}`;
     setup.edit('halos/policy/budgets.yaml', (text) => `${text}\n  - ${rateLimit}\n`);

@@ -11,7 +11,6 @@ import { StandIn } from '../../fixtures/gateway/stand-in.js';
 import { containing, matches } from '../../fixtures/match.js';
 import { eventually } from '../../fixtures/programs/halo-server.js';
 import { NewSetup } from '../../fixtures/programs/new-setup.js';
-import { avoidMidnight } from '../halo/fixtures/midnight.js';
 import {
   FailingProvider,
   type Fault,
@@ -70,8 +69,8 @@ async function testFaults(t: Test): Promise<void> {
   const bedrock = ['--provider', 'bedrock', '--aws-region', 'ap-south-1'];
   const profile = ['--aws-inference-profile', 'global'];
   const url = ['--provider-url', `${cloud.url}/anthropic`];
-  await avoidMidnight();
   const setup = await NewSetup.init(t, ['anthropic', 'openai'], ...bedrock, ...profile, ...url);
+  setup.moveToNoon();
   const first = new FailingProvider(setup.provider);
   const second = new FailingProvider(cloud);
   Object.assign(setup.environment, OFFLINE, {

@@ -8,10 +8,9 @@ import { requireInstalled } from '../../fixtures/installed.js';
 import { containing, matches } from '../../fixtures/match.js';
 import { eventually } from '../../fixtures/programs/halo-server.js';
 import { NewSetup } from '../../fixtures/programs/new-setup.js';
-import { avoidMidnight } from './fixtures/midnight.js';
 
-await avoidMidnight();
 const setup = await NewSetup.init(t, ['anthropic']);
+setup.moveToNoon();
 // Each call of the stand-in provider costs $1.
 setup.edit('halos/prices.yaml', () => 'prices: {claude-test: {input: 100, output: 0}}');
 const usage = { input_tokens: 10_000, output_tokens: 1 };

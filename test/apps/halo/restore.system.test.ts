@@ -16,7 +16,6 @@ import { containing, matches } from '../../fixtures/match.js';
 import { eventually } from '../../fixtures/programs/halo-server.js';
 import { NewSetup } from '../../fixtures/programs/new-setup.js';
 import { newSigningKeyPem } from '../../fixtures/replicas/chaining-replica.js';
-import { avoidMidnight } from './fixtures/midnight.js';
 
 const KEY_FILE = 'halos/secrets/signing-key.pem';
 const reason = 'r';
@@ -36,8 +35,8 @@ async function statusOf(setup: NewSetup, path: string, token: string): Promise<n
 }
 
 t.test('a restore repeats every restriction, and hands over to the current key', async (t) => {
-  await avoidMidnight();
   const setup = await NewSetup.init(t, ['anthropic']);
+  setup.moveToNoon();
   const at = (path: string) => join(setup.home, path);
   mkdirSync(at('volume/server'), { recursive: true });
   mkdirSync(at('halos/data'));

@@ -13,11 +13,10 @@ import { containing, matches } from '../../fixtures/match.js';
 import { openDatabases } from '../../fixtures/postgres/database.js';
 import { Child } from '../../fixtures/programs/child.js';
 import { NewSetup, programPath } from '../../fixtures/programs/new-setup.js';
-import { avoidMidnight } from './fixtures/midnight.js';
 
-// The starter budget is daily.
-await avoidMidnight();
 const setup = await NewSetup.init(t, ['anthropic'], '--domain', 'halo.example.com');
+// The starter budget is daily.
+setup.moveToNoon();
 // The test has no such domain, so everything uses its listen address.
 setup.edit('halos/server.env', (text) => text.replace('HALO_PUBLIC_URL', '# HALO_PUBLIC_URL'));
 setup.edit('halos/gateway.yaml', (text) => text.replace('publicUrl:', '# publicUrl:'));

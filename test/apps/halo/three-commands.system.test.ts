@@ -13,12 +13,11 @@ import { containing, matches } from '../../fixtures/match.js';
 import { freePort } from '../../fixtures/postgres/server.js';
 import { eventually } from '../../fixtures/programs/halo-server.js';
 import { NewSetup, programPath } from '../../fixtures/programs/new-setup.js';
-import { avoidMidnight } from './fixtures/midnight.js';
 
 const NEW_MODEL = 'claude-next-9';
-// The starter budget is daily.
-await avoidMidnight();
 const setup = await NewSetup.init(t, ['anthropic', 'openai']);
+// The starter budget is daily.
+setup.moveToNoon();
 const { provider } = setup;
 // Reserved, because the device's settings must stay valid when the server restarts.
 const listen = ['--listen', `127.0.0.1:${await freePort()}`, '--metrics-listen', '127.0.0.1:0'];

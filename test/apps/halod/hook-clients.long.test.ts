@@ -32,15 +32,14 @@ import { requireInstalled, requirePrograms } from '../../fixtures/installed.js';
 import { matches } from '../../fixtures/match.js';
 import { eventually } from '../../fixtures/programs/halo-server.js';
 import { NewSetup, programPath } from '../../fixtures/programs/new-setup.js';
-import { avoidMidnight } from '../halo/fixtures/midnight.js';
 import { RELEASE_1_3, testWithRelease } from '../server/fixtures/released-build.js';
 
 const CLIENTS: Record<string, Client> = { 'claude-code': CLAUDE_CODE, codex: CODEX };
 
 /** A user's machine in enforce mode. Its `halod` reaches the server through `proxy`. */
 async function prepare(t: Test, name: string, client: Client) {
-  await avoidMidnight();
   const setup = await NewSetup.init(t, [client.provider]);
+  setup.moveToNoon();
   const { home, environment } = setup;
   for (const folder of ['.codex', 'bin']) mkdirSync(join(home, folder));
   writeFileSync(join(home, '.codex/config.toml'), CODEX_OFFLINE);

@@ -16,7 +16,6 @@ import { run } from '../../fixtures/programs/child.js';
 import { eventually } from '../../fixtures/programs/halo-server.js';
 import { NewSetup, programPath } from '../../fixtures/programs/new-setup.js';
 import { runInProcess } from '../../fixtures/programs/run-in-process.js';
-import { avoidMidnight } from '../halo/fixtures/midnight.js';
 import { startGitHub } from './fixtures/github.js';
 import { Network } from './fixtures/machine.js';
 
@@ -24,9 +23,9 @@ const CLAUDE = '.claude/settings.json';
 const CODEX = '.codex/config.toml';
 const HALOD = [process.execPath, programPath('halod')];
 
-// The starter budgets are daily.
-await avoidMidnight();
 const site = await NewSetup.init(t, ['anthropic', 'openai']);
+// The starter budgets are daily.
+site.moveToNoon();
 const github = await startGitHub(t);
 site.edit('halos/policy/workloads.yaml', (yaml) => yaml + github.entry);
 site.edit('halos/policy/halos.yaml', (yaml) => yaml.replace('mode: observe', 'mode: enforce'));

@@ -11,7 +11,6 @@ import { WITHIN_MS } from '../../fixtures/gateway/site.js';
 import { gitHubToken } from '../../fixtures/generated-secrets.js';
 import { matches } from '../../fixtures/match.js';
 import { eventually } from '../../fixtures/programs/halo-server.js';
-import { avoidMidnight } from '../halo/fixtures/midnight.js';
 import { type Client, Company, FILES, Laptop } from './fixtures/laptop.js';
 import { HINT } from './life/observe.js';
 
@@ -22,10 +21,10 @@ const BUDGETS = `budgets:
   - {name: team, per: team, unit: microusd, period: total, limit: $100}
   - {name: prompt, per: prompt, unit: microusd, limit: $6}`;
 
-// The spend report is by day.
-await avoidMidnight();
 const company = await Company.start(t, (setup) => {
   const { home } = setup;
+  // The spend report is by day.
+  setup.moveToNoon();
   setup.edit('halos/gateway.yaml', (yaml) => yaml.replaceAll(', providerTools: [web_search]', ''));
   writeFileSync(join(home, 'halos/policy/budgets.yaml'), BUDGETS);
   writeFileSync(join(home, 'halos/policy/teams.yaml'), 'teams: [{name: shop, users: [ann]}]');

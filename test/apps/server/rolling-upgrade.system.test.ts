@@ -6,7 +6,6 @@ import t, { type Test } from 'tap';
 import { keepAlive } from '#test/fixtures/keep-alive.js';
 import type { HaloServer } from '#test/fixtures/programs/halo-server.js';
 import { programPath } from '#test/fixtures/programs/new-setup.js';
-import { avoidMidnight } from '../halo/fixtures/midnight.js';
 import { LAST_RELEASE, testWithRelease } from './fixtures/released-build.js';
 import { startClients } from './fixtures/upgrade/clients.js';
 import { FEATURES } from './fixtures/upgrade/features.js';
@@ -23,7 +22,6 @@ testWithRelease(
 );
 
 async function upgrade(t: Test, server: string): Promise<void> {
-  await avoidMidnight();
   const site = await Site.start(t, server);
   const traffic = new Traffic(await startClients(site));
   t.teardown(() => traffic.stop());

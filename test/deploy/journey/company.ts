@@ -41,6 +41,7 @@ export class Company {
   static async found(t: Test): Promise<Company> {
     const port = await freePort();
     const setup = await NewSetup.init(t, ['anthropic'], '--domain', `localhost:${port}`);
+    setup.moveToNoon();
     const company = new Company(setup, await NewSetup.open(t), port);
     const { origin } = company;
     for (const { home, environment } of [setup, company.laptop]) {

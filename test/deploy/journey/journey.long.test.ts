@@ -1,6 +1,5 @@
 /** One journey through the product, on each way to deploy it. */
 import t, { type Test } from 'tap';
-import { avoidMidnight } from '../../apps/halo/fixtures/midnight.js';
 import { WITHIN_MS } from '../../fixtures/gateway/site.js';
 import { requirePrograms } from '../../fixtures/installed.js';
 import { containing, matches } from '../../fixtures/match.js';
@@ -59,8 +58,6 @@ async function journey(t: Test, company: Company): Promise<void> {
 }
 
 if (requirePrograms(t, 'caddy', 'helm', 'openssl')) {
-  t.beforeEach(() => avoidMidnight());
-
   t.test('halo up', async (t) => {
     const company = await Company.found(t);
     await deployUp(t, company);

@@ -14,10 +14,6 @@ import {
 import { installShadow, sendJob, shadowBudgetOf } from '#test/fixtures/programs/shadow-workers.js';
 import { makeStoppedDirectory } from '#test/fixtures/stopped-directory.js';
 import { unlistedNames } from '#test/fixtures/stored-names.js';
-import { avoidMidnight } from '../../halo/fixtures/midnight.js';
-
-// The worker's budget is per calendar period.
-await avoidMidnight();
 
 t.test('pairs, comparison and budget are the same in a database', async (t) => {
   const databases = await openDatabases();

@@ -18,10 +18,7 @@ import {
   readEverything,
   seedEverything,
 } from '../../halo/fixtures/full-installation.js';
-import { avoidMidnight } from '../../halo/fixtures/midnight.js';
 
-// Reports cover a range of days that ends today.
-await avoidMidnight();
 const databases = await openDatabases();
 t.teardown(() => databases.stop());
 

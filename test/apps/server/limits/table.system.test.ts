@@ -1,21 +1,22 @@
 /** The table of limits, and the changes that must show in it. */
+
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import t from 'tap';
-import { avoidMidnight } from '#test/apps/halo/fixtures/midnight.js';
 import { containing, matches } from '#test/fixtures/match.js';
+import { budgetsAtNoon } from '#test/fixtures/noon-zone.js';
 import { eventually, HaloServer, newInstallation } from '#test/fixtures/programs/halo-server.js';
 
 const WITHIN_MS = 30_000;
 const FILES = {
   'teams.yaml': 'teams:\n  - {name: red, users: [ann, bob]}\n  - {name: blue, users: [bob, cy]}\n',
-  'budgets.yaml': `budgets:
+  'budgets.yaml': budgetsAtNoon(`budgets:
   - {name: spend, per: user, unit: microusd, period: day, limit: $100,
      leadsMayAdd: $30, teamLimits: {blue: $40}}
   - {name: team, per: team, unit: microusd, period: month, limit: $5000, teamLimits: {red: $8000}}
   - {name: laptop, per: device, unit: requests, period: day, limit: 900}
-`,
+`),
 };
 
 async function startSite(options: (directory: string) => string[]) {
@@ -100,7 +101,6 @@ t.test('a user who is deprovisioned, killed or not provisioned is shown as denie
 });
 
 t.test('a preview adds a raise to the new limit, and says when it ends', async (t) => {
-  await avoidMidnight();
   const { credential: token } = await server.enroll('cy');
   const request = { token, body: { amount: 20e6, reason: 'A test.' } };
   const { id } = (await server.call('POST', '/api/v1/me/budgets/spend/requests', request)).json;
