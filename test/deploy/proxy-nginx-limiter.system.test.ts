@@ -1,5 +1,5 @@
 /**
- * Failed attempts through the bundled nginx configuration. Runs alone: if the shared counter takes
+ * Failed attempts through the bundled nginx configuration. It is timed: if the shared counter takes
  * over 300 ms, each replica counts separately.
  */
 import t from 'tap';

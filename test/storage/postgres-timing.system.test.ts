@@ -1,4 +1,4 @@
-/** Durations of PostgreSQL operations that only real time can show. Runs alone. */
+/** Durations of PostgreSQL operations that only real time can show. */
 import pg from 'pg';
 import t from 'tap';
 import { systemClock } from '#runtime/time/clock.js';

@@ -5,8 +5,8 @@
 
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { readHookPolicies, readHookSchema } from '#apps/halo/init/starter-policy.js';
 import { bodyOf } from '#apps/halod/hook/event.js';
+import { readHookPolicies, readHookSchema } from '#apps/server/policy/starter-policy.js';
 import { operation } from '#client/api/operations.js';
 import { shellWord } from '#command-line/program/shell-word.js';
 import { systemClock } from '#runtime/time/clock.js';

@@ -5,6 +5,7 @@
  */
 import type { PolicyJson } from '@cedar-policy/cedar-wasm/nodejs';
 import type { EntityUid } from '../entity-uid.js';
+import type { PolicyFile } from './issue.js';
 
 /** The rule in which a literal stands. */
 export interface LiteralUse {
@@ -27,6 +28,8 @@ export interface RequestSpelling {
   /** `isGroup`: the entity is on the right of an `in`. */
   entityWarning(uid: EntityUid, isGroup: boolean, use: LiteralUse): string | undefined;
   contextWarning(literal: ContextLiteral, use: LiteralUse): string | undefined;
+  /** Whether the file's literals are known to get no `contextWarning`, which is slow. */
+  isKnownToBeSound?(file: PolicyFile): boolean;
   /** Whether the entity's or the literal's warning is certain, and not a guess. */
   neverHasEntity(uid: EntityUid, use: LiteralUse): boolean;
   neverHasLiteral(literal: ContextLiteral, use: LiteralUse): boolean;

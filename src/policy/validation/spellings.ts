@@ -46,10 +46,11 @@ export function spellingIssues(
   for (const policy of policies) {
     const rule = policy.json;
     const checked = { rule, actions: ruleActions.of(rule), schema, declares };
+    const checksContext = spelling !== undefined && !spelling.isKnownToBeSound?.(policy.file);
     const messages = [
       ...entityMistakes(checked, declared, spelling),
       ...valueMistakes(schema, rule),
-      ...(spelling ? contextMistakes(checked, spelling) : []),
+      ...(checksContext ? contextMistakes(checked, spelling) : []),
     ];
     const isMistake =
       messages.length > 0 &&

@@ -1,4 +1,4 @@
-/** Decisions during one hanging delivery, which times out after 15 s. Runs alone. */
+/** Decisions during one hanging delivery, which times out after 15 s. */
 import t from 'tap';
 import { eventually, type HaloServer } from '../../fixtures/programs/halo-server.js';
 import { act } from './fixtures/chained-acts.js';

@@ -1,4 +1,4 @@
-/** Notifications reach gateways on other replicas faster than polling would. Runs alone. */
+/** Notifications reach gateways on other replicas faster than polling would. */
 import t from 'tap';
 import { StreamClient } from '../../fixtures/http/stream-client.js';
 import { startHaloCluster } from '../../fixtures/programs/halo-cluster.js';

@@ -1,4 +1,4 @@
-/** How soon another replica leads after the leader exits, is killed or is paused. Runs alone. */
+/** How soon another replica leads after the leader exits, is killed or is paused. */
 import t from 'tap';
 import { afterOutage, eventually } from '../../fixtures/programs/halo-server.js';
 import { awaitLeader, startLeaderAndFollower, TTL, TTL_MS, termsOf } from './fixtures/leases.js';

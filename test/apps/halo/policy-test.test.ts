@@ -1,6 +1,6 @@
 import t from 'tap';
-import { readStarterFile } from '#apps/halo/init/starter-policy.js';
 import { runHalo } from '#apps/halo/program.js';
+import { readStarterFile } from '#apps/server/policy/starter-policy.js';
 import { STARTER, writeFiles } from '../../fixtures/hooks/starter.js';
 import { matches } from '../../fixtures/match.js';
 import { runInProcess } from '../../fixtures/programs/run-in-process.js';

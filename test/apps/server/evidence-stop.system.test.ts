@@ -1,5 +1,5 @@
 /**
- * When all replicas stop together, no audit event is left in the outbox. Runs alone: a stopping
+ * When all replicas stop together, no audit event is left in the outbox. It is timed: a stopping
  * replica drains for only two seconds.
  */
 import t from 'tap';

@@ -1,4 +1,4 @@
-/** Database connections that a middlebox has dropped without closing them. Runs alone. */
+/** Database connections that a middlebox has dropped without closing them. */
 import t from 'tap';
 import { startHaloCluster } from '../../fixtures/programs/halo-cluster.js';
 import { eventually, type HaloServer } from '../../fixtures/programs/halo-server.js';

@@ -1,5 +1,5 @@
 /**
- * A blocked log, a hanging thread or a blocked startup must not delay a shutdown. Runs alone: the
+ * A blocked log, a hanging thread or a blocked startup must not delay a shutdown. It is timed: the
  * server exits only one second before its watchdog would kill it, and waits only half a second for
  * the reader of its log.
  */

@@ -1,4 +1,4 @@
-/** How soon a replica reports that it is not ready, and what it logs. Runs alone. */
+/** How soon a replica reports that it is not ready, and what it logs. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';

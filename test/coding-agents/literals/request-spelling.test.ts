@@ -274,8 +274,13 @@ t.test('a company’s own actions and declared names can have any spelling', asy
 });
 
 t.test('the starter policy and the manual’s recipes get no warning', async (t) => {
-  const starter = Object.fromEntries(starterFiles().filter(([name]) => name.endsWith('.cedar')));
+  // A file's literals are checked only if it differs from the shipped one.
+  const rules = starterFiles().filter(([name]) => name.endsWith('.cedar'));
+  const starter = Object.fromEntries(rules.map(([name, text]) => [name, `${text}// Edited.\n`]));
   t.strictSame(warningsOf(PERMIT, starter), []);
+  const misspelled = forbid('shell', 'context.subcommands.contains("git push:*")');
+  const edited = { 'hooks-git.cedar': starter['hooks-git.cedar'] + misspelled };
+  t.equal(warningsOf(PERMIT, edited).length, 1, 'an edited starter file is checked');
   const pages = readdirSync('docs', { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.md'))
     .map((name) => readFileSync(join('docs', name), 'utf8'));

@@ -1,14 +1,14 @@
 /** The policy directory that `halo init` writes. */
 import { basename } from 'node:path';
 import { EXCEPTION_KIND } from '#actors/requests/exception-kind.js';
-import { CODING_AGENTS } from '#coding-agents/names.js';
-import { DEFAULT_SETUP_DIR } from '#command-line/api/local-server.js';
 import {
   readExceptableRules,
   readHookPolicies,
   readHookSchema,
   readStarterFile,
-} from './starter-policy.js';
+} from '#apps/server/policy/starter-policy.js';
+import { CODING_AGENTS } from '#coding-agents/names.js';
+import { DEFAULT_SETUP_DIR } from '#command-line/api/local-server.js';
 
 type StarterFile = [name: string, text: string];
 

@@ -2,8 +2,12 @@ import { REQUEST_SPELLING } from '#coding-agents/literals/request-spelling.js';
 import { type CheckedPolicy, checkPolicy } from '#policy/validation/check-policy.js';
 import type { PolicyFile } from '#policy/validation/issue.js';
 import { SETTINGS_FILES } from '../modules.js';
+import { readHookPolicies } from './starter-policy.js';
 
 /** The whole validation of a policy directory, which the server and `halo` share. */
 export function checkFiles(files: readonly PolicyFile[]): CheckedPolicy {
-  return checkPolicy(files, SETTINGS_FILES, REQUEST_SPELLING);
+  // The starter rules' literals would take half of the time, and a test checks them instead.
+  const shipped = new Set(Object.values(readHookPolicies()));
+  const isKnownToBeSound = ({ text }: PolicyFile): boolean => shipped.has(text);
+  return checkPolicy(files, SETTINGS_FILES, { ...REQUEST_SPELLING, isKnownToBeSound });
 }

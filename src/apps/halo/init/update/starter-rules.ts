@@ -3,11 +3,11 @@
  * digests of every version that a release has written, so a rule with another digest was edited.
  */
 import { hash } from 'node:crypto';
+import { readStarterFile } from '#apps/server/policy/starter-policy.js';
 import { codeOf, commentsIn, statementsOf } from '#policy/validation/statements.js';
 import { fromJson } from '#runtime/json.js';
 import { compareVersions } from '#runtime/versions.js';
 import { starterFiles } from '../policy-files.js';
-import { readStarterFile } from '../starter-policy.js';
 
 /** The hexadecimal digits of a digest, with which no edit matches a release by accident. */
 const DIGEST_LENGTH = 12;
