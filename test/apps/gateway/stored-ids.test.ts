@@ -200,7 +200,17 @@ t.test('an ID serves only its owner at a gateway that has never seen it', async 
   const { id, output } = (await first.respond({ tools: [INTERPRETER] })).json;
   const [message, run] = output;
   await recorded(run.container_id);
-  const second = await start(t);
+  const [proxy, url] = await site.proxy(t);
+  const second = await start(t, { serverUrls: [url] });
+  proxy.watch((chunk) => {
+    const at = chunk.indexOf('/stored-ids/lookups');
+    // The proxy sends the lookup to a path that the server lacks.
+    if (at >= 0) chunk.write('/absent', at);
+    return 'pass';
+  });
+  const unchecked = await callerAt(second, bob.credential).respond({ previous_response_id: id });
+  t.equal(unchecked.outcome, '503 control_plane_unavailable', 'a lookup’s 404 is an outage');
+  proxy.watch(undefined);
   for (const named of [
     { previous_response_id: id },
     { input: [{ type: 'item_reference', id: message.id }] },

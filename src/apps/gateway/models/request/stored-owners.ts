@@ -106,11 +106,11 @@ export class StoredOwners {
         {
           withinMs: REQUEST_MS_MAX,
           isValidBody: ({ owners }) => Array.isArray(owners) && owners.length === batch.length,
+          needsRoute: true,
           signal: this.queue.closed,
         },
       );
-      // A server without this route has recorded no owners.
-      if (result.status === 404) return undefined;
+      // Even a 404 is an outage: it can come from a proxy, while the server knows the owners.
       if (result.isAway || !result.isOk) return 'unavailable';
       for (const [at, id] of batch.entries()) {
         const found = result.body.owners[at];
