@@ -128,12 +128,12 @@ async function capitalizedNamesake(id: string): Promise<string | undefined> {
   return builtInActionOf(name) === undefined ? undefined : name;
 }
 
-/** Whether the lookup returns 404. Other errors must not prevent a kill. */
+/** Whether the server lacks the device. Other errors, even a 404, must not prevent a kill. */
 async function isUnknownDevice(api: Api, id: string): Promise<boolean> {
   try {
     await api.call('GET /api/v1/devices/{id}', { path: { id } });
     return false;
   } catch (error) {
-    return error instanceof ApiError && error.problem.status === 404;
+    return error instanceof ApiError && error.problem.code === 'device_not_found';
   }
 }

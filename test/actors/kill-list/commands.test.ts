@@ -138,6 +138,8 @@ t.test('an unknown kind, device or user causes a warning and a confirmation prom
     requests.push(`${request.method} ${request.url}`);
     const isNoDevice = request.url === '/api/v1/devices/dev_none';
     const unknown = { title: 'Device not found', code: 'device_not_found', status: 404 };
+    if (request.url === '/api/v1/devices/dev_unrouted')
+      return void response.writeHead(404).end('{"title":"Not Found","code":"route_unknown"}');
     const user = request.url === '/api/v1/users/dev_none' ? { known: false } : {};
     response.writeHead(isNoDevice ? 404 : 200);
     response.end(JSON.stringify(isNoDevice ? unknown : { ...killed, ...user }));
@@ -173,6 +175,8 @@ t.test('an unknown kind, device or user causes a warning and a confirmation prom
   }
   const known = await haloAt(t, url, async () => false)(...kill, 'device', 'dev_1');
   matches(t, known, { exitCode: 0, err: '' });
+  const unrouted = await haloAt(t, url, async () => false)(...kill, 'device', 'dev_unrouted');
+  matches(t, unrouted, { exitCode: 0, err: '' }, 'a lookup without a route prevents no kill');
 });
 
 t.test('a kill expires after a duration or at a time', async (t) => {
