@@ -151,7 +151,6 @@ async function callModel(company: Company, turns: readonly Turn[]): Promise<void
   }
   const { refused } = await post<{ refused: number }>('calls', {
     batchId: nextId(company),
-    hasOrigins: true,
     records: turns.map((turn) => recordOf(turn, at)),
   });
   if (refused > 0) throw new Error(`${refused} call records were rejected.`);

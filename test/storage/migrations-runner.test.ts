@@ -144,8 +144,8 @@ t.test('a running replica that is too old stops a migration and a start', async 
   await publish('previous', REPLICA_VERSION_MIN);
   await publish('next', '10.0.0');
   await publish('stopped', '1.6.0', '-1 second');
-  await publish('old', '1.6.9');
-  await expectRefusal(/replica old on web runs 1\.6\.9.*stop every older replica/);
+  await publish('old', '1.7.9');
+  await expectRefusal(/replica old on web runs 1\.7\.9.*stop every older replica/);
   await sql("DELETE FROM halo_documents WHERE id = 'old'");
 
   await sql(`INSERT INTO halo_replicas VALUES

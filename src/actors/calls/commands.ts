@@ -153,7 +153,7 @@ interface SeatsSection {
 
 const NO_SEATS: SeatsSection = { rows: 0, textOf: () => '' };
 
-/** Fetches the seats section. It is empty without usage, or if the server does not report it. */
+/** Fetches the seats section. It is empty without usage, and names the error after a failure. */
 async function fetchSeats(
   api: Api,
   query: QueryOf<'GET /api/v1/seat-usage'>,
@@ -168,7 +168,6 @@ async function fetchSeats(
     return { rows: report.items.length, textOf: (shown) => `\n${seatsText(report, by, shown)}` };
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
-    if (error.problem.status === 404) return NO_SEATS;
     const text = `\nSeat usage is unavailable: ${printable(error.message)}\n`;
     return { rows: 0, textOf: () => text };
   }
@@ -243,14 +242,9 @@ function fetchCalls(api: Api, query: Query, limit: number, onPage?: OnPage) {
   return fetchItems(api, request, listedCall, { limit, pageLimitMax: PAGE_MAX, onPage });
 }
 
-/** Returns a line on how far back the records reach, or '' if the server does not report that. */
+/** Returns a line on how far back the records reach. */
 async function fetchReach(api: Api): Promise<string> {
-  try {
-    return reachText(readAs(callReach, await api.call('GET /api/v1/calls/reach')));
-  } catch (error) {
-    if (error instanceof ApiError && error.problem.status === 404) return '';
-    throw error;
-  }
+  return reachText(readAs(callReach, await api.call('GET /api/v1/calls/reach')));
 }
 
 interface Following {

@@ -18,7 +18,6 @@ import {
   textLike,
   time,
   word,
-  yesOrNo,
 } from '#http/schema/schema.js';
 import { budgetProblems } from '../budgets/problems.js';
 import { secretFindings } from '../findings/contract.js';
@@ -57,9 +56,6 @@ const GROUPINGS = ['day', ...DIMENSIONS];
 const GROUPING = `(${GROUPINGS.join('|')})`;
 const DIMENSION = `(${DIMENSIONS.join('|')})`;
 
-/** The previous release's gateways send such flags, and an unknown field would be rejected. */
-const ignoredFlag = optional(yesOrNo('It has no effect.'));
-
 const addCalls = defineRoute({
   operationId: 'addCalls',
   summary: 'Add call records; a batch is counted once, even if it is retried',
@@ -72,11 +68,6 @@ const addCalls = defineRoute({
   body: {
     struct: fields({
       batchId: name('A globally unique ID for each batch. It is retained for 8 days.'),
-      hasOrigins: ignoredFlag,
-      hasBilling: ignoredFlag,
-      hasRules: ignoredFlag,
-      hasToolErrors: ignoredFlag,
-      hasRuns: ignoredFlag,
       records: listOf(asGiven(sentCall), 1, CALL_RECORDS_MAX),
     }),
     example: {

@@ -4,7 +4,7 @@
  *
  * An acknowledgment is the newest version of the kill list that a gateway has confirmed. Versions
  * are comparable only within an epoch, which a restore of storage ends. A replica’s rows are keyed
- * by `<epoch>.<start>.p`, where `start` is a random ID of this start of the replica.
+ * by `<epoch>.<start>`, where `start` is a random ID of this start of the replica.
  */
 
 import { describe } from '#runtime/failure.js';
@@ -23,8 +23,6 @@ const FLUSH_MS = 1_000;
  * still be attached to the stalled server and miss new kills.
  */
 export const ACK_TTL_MS = 25_000;
-/** Ends a replica's key. Without it, the previous release would miscount gateway processes. */
-const TRACKS_PROCESSES = '.p';
 
 export interface ConnectionSummary {
   readonly connections: number;
@@ -185,6 +183,6 @@ export class OpenConnections {
   }
 
   private replicaStartId(epoch: string): string {
-    return `${epoch}.${this.start}${TRACKS_PROCESSES}`;
+    return `${epoch}.${this.start}`;
   }
 }

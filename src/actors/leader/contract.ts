@@ -25,9 +25,6 @@ export type ReplicaStatus = Info<typeof replicaStatus> & {
   readonly provisions?: Provisions;
   /** Its policy digests of the last five minutes. Absent in its first five. */
   readonly recentPolicies?: readonly string[];
-  /** The previous release turns features off without these two. Nothing else reads them. */
-  readonly hasModelLists?: true;
-  readonly hasAgentSignIn?: true;
 };
 export type VanishedReplica = Info<typeof vanishedReplica>;
 

@@ -42,7 +42,7 @@ import { accessEdit } from './edit-files.js';
 import { EXCEPTION_KIND } from './exception-kind.js';
 import { requestProblems } from './problems.js';
 import { accessProposals, withProposals } from './proposal.js';
-import { orphanedRaises, outdatedRaises, withRaiseEffects } from './raise-effects.js';
+import { outdatedRaises, withRaiseEffects } from './raise-effects.js';
 import { isForLead } from './raises.js';
 import { type AccessRequest, REQUESTS_STREAM, requestStateOf } from './record.js';
 import { requestRefusals } from './refusals.js';
@@ -84,8 +84,7 @@ export function requestsActor(
   const withEffects = (infos: readonly RequestInfo[], nowMs: number) =>
     settings.isAwaited ? infos : withRaiseEffects(store, teamBudgets.known, infos, nowMs);
   const hasRaisesToEnd = (state: RequestsState, nowMs: number): boolean =>
-    orphanedRaises(state).length > 0 ||
-    (!settings.isAwaited && outdatedRaises(state, teamBudgets, nowMs).length > 0);
+    !settings.isAwaited && outdatedRaises(state, teamBudgets, nowMs).length > 0;
   const shown = async (found: readonly RequestInfo[], nowMs: number, isStale?: boolean) => {
     const { offers } = settings.of(requestsFile);
     const infos = isStale ? found : await withEffects(found, nowMs);

@@ -350,7 +350,6 @@ function endOver(draft: RequestsDraft): number {
   for (const request of left) endByServer(draft, request, USER_LEFT, draft.nowMs);
   const outdated = draft.withOutdatedRaise().slice(0, END_BATCH_MAX);
   for (const request of outdated) endByServer(draft, request, BUDGET_CHANGED, draft.nowMs);
-  for (const raise of draft.orphanedRaises().slice(0, END_BATCH_MAX)) draft.endRaise(raise);
   return ended.length + left.length + outdated.length;
 }
 

@@ -16,7 +16,7 @@ import { userIn } from '../directory/views/state.js';
 import type { RequestInfo } from './contract.js';
 import { type NotificationEvent, notify } from './notifications.js';
 import { accessProposals, proposalKeyOf, proposalOf, proposes } from './proposal.js';
-import { orphanedRaises, outdatedRaises } from './raise-effects.js';
+import { outdatedRaises } from './raise-effects.js';
 import { type AccessRequest, type RequestState, requestRecord, requestStateOf } from './record.js';
 import type { RequestSettings } from './settings.js';
 import { infoOf, type RequestsState, requestsOfLeavers, unrecordedEnds } from './state.js';
@@ -143,7 +143,7 @@ export class RequestsDraft {
     this.changed.set(request.id, request);
     this.unit.append(requestRecord(request));
     const raise = request.endedAtMs === undefined ? undefined : this.raiseOf(request);
-    if (raise !== undefined) this.endRaise(raise);
+    if (raise !== undefined) this.putRaise({ ...raise, untilMs: ENDED });
   }
 
   /** The request's entry in the `raises` stream, if it has one. */
@@ -157,19 +157,11 @@ export class RequestsDraft {
     this.unit.append(raiseRecord(raise));
   }
 
-  endRaise(raise: GrantedRaise): void {
-    this.putRaise({ ...raise, untilMs: ENDED });
-  }
-
   /** The active requests whose raise no longer fits its budget. */
   withOutdatedRaise(): readonly AccessRequest[] {
     if (this.settings === undefined) return [];
     const outdated = outdatedRaises(this.state, this.teamBudgets, this.nowMs);
     const ids = new Set(outdated.map(({ request }) => request));
     return [...this.state.granted].filter(({ id }) => ids.has(id) && !this.changed.has(id));
-  }
-
-  orphanedRaises(): readonly GrantedRaise[] {
-    return orphanedRaises(this.state).filter(({ slot }) => !this.changedRaises.has(slot));
   }
 }

@@ -63,11 +63,3 @@ export function outdatedRaises(
     return atMs <= loadedAtMs && (budget === undefined || measureOf(budget) !== measure);
   });
 }
-
-/** The raises whose request was ended by a replica that does not write the `raises` stream. */
-export function orphanedRaises({ raises, byId, granted }: RequestsState): GrantedRaise[] {
-  return [...raises.bySlot.values()].filter(({ request: id }) => {
-    const request = byId.get(id);
-    return request === undefined || !granted.has(request);
-  });
-}

@@ -66,8 +66,6 @@ export function replicaStatusOf(
     ...(HOST === '' ? {} : { host: HOST }),
     version: status.version,
     backend: status.backend,
-    hasModelLists: true,
-    hasAgentSignIn: true,
     ready,
     reasons: [...reasons],
     startedAtMs: Number.parseInt(high + low, 16),

@@ -87,7 +87,7 @@ async function recordLargeCompany(): Promise<void> {
     const response = await fetch(`${site.ready.url}/api/v1/calls`, {
       method: 'POST',
       headers: { authorization: `Bearer ${token}`, 'content-type': 'application/json' },
-      body: JSON.stringify({ batchId: `batch-${batch}`, hasOrigins: true, records }),
+      body: JSON.stringify({ batchId: `batch-${batch}`, records }),
     });
     assert.deepEqual(await response.json(), { applied: true, refused: 0 });
   }

@@ -155,7 +155,7 @@ t.test('a stop during the first write still deletes the rows', async (t) => {
   connect();
   state.nowMs += 1_000;
   await Promise.all([open.flushIfDue('e'), open.close()]);
-  t.strictSame(state.last, ['e.start.p', [], [], [], ACK_TTL_MS]);
+  t.strictSame(state.last, ['e.start', [], [], [], ACK_TTL_MS]);
 });
 
 t.test('a silent HTTP thread’s connections count until their TTL expires', async (t) => {

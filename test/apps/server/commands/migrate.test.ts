@@ -90,17 +90,6 @@ t.test('a replica that is too old is named, with exit code 3', async (t) => {
   });
 });
 
-t.test('--finish reports that there is nothing to do, on both backends', async (t) => {
-  const file = urlFileOf((await cluster.database()).url);
-  for (const target of [
-    ['--database-url-file', file],
-    ['--data-dir', t.testdir()],
-  ]) {
-    matches(t, await run(...target, '--finish'), { exitCode: 0, out: /^Nothing to do/ });
-  }
-  t.equal((await run('--data-dir', t.testdir())).exitCode, 2, 'files need no migration');
-});
-
 t.test('--new-epoch changes the epoch, even with the serving role', async (t) => {
   const empty = await cluster.emptyDatabase();
   matches(t, await run('--database-url-file', urlFileOf(empty.ownerUrl), '--new-epoch'), {

@@ -24,7 +24,9 @@ type Access = Parameters<typeof migrate>[0];
 export async function runMigrate(options: MigrateOptions, console: Console): Promise<number> {
   try {
     const onWaiting = (message: string) => console.err(`halo-server: ${message}\n`);
-    const { value, text } = await run(options, onWaiting);
+    const { action, urlFile, insecureTls } = options;
+    const url = await readDatabaseUrl(urlFile);
+    const { value, text } = await ACTIONS[action]({ url, insecureTls, onWaiting });
     console.out(options.json ? `${JSON.stringify({ ok: true, ...value })}\n` : text);
     return EXIT_DONE;
   } catch (error) {
@@ -34,17 +36,6 @@ export async function runMigrate(options: MigrateOptions, console: Console): Pro
     else console.err(`halo-server: ${message} (${code})\n`);
     return exitCodeOf(error);
   }
-}
-
-async function run(
-  options: MigrateOptions,
-  onWaiting: (message: string) => void,
-): Promise<ActionResult> {
-  if (options.action === 'finish') {
-    return { value: {}, text: 'Nothing to do: an upgrade needs no final step.\n' };
-  }
-  const { action, urlFile, insecureTls } = options;
-  return ACTIONS[action]({ url: await readDatabaseUrl(urlFile), insecureTls, onWaiting });
 }
 
 const ACTIONS: Readonly<Record<DatabaseAction, (access: Access) => Promise<ActionResult>>> = {

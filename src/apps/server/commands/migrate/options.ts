@@ -6,10 +6,12 @@ import { UsageError } from '#command-line/program/exit-codes.js';
 
 export type DatabaseAction = 'migrate' | 'plan' | 'check' | 'new-epoch';
 
-export type MigrateOptions = { readonly json: boolean } & (
-  | { readonly action: DatabaseAction; readonly urlFile: string; readonly insecureTls: boolean }
-  | { readonly action: 'finish' }
-);
+export interface MigrateOptions {
+  readonly action: DatabaseAction;
+  readonly urlFile: string;
+  readonly insecureTls: boolean;
+  readonly json: boolean;
+}
 
 export const MIGRATE_OPTIONS = [
   {
@@ -17,17 +19,8 @@ export const MIGRATE_OPTIONS = [
     value: 'FILE',
     help: 'File with the database URL, for a role that can create tables',
   },
-  {
-    name: 'data-dir',
-    value: 'DIR',
-    help: 'Accepted with --finish; the file backend needs no migration',
-  },
   { name: 'plan', help: 'Show pending migrations without applying them' },
   { name: 'check', help: 'Check whether this version can use the database as it is' },
-  {
-    name: 'finish',
-    help: 'Report that there is nothing to do: an upgrade needs no final step',
-  },
   {
     name: 'new-epoch',
     help:
@@ -43,7 +36,7 @@ export const MIGRATE_OPTIONS = [
 
 export type MigrateOptionName = (typeof MIGRATE_OPTIONS)[number]['name'];
 
-const ACTIONS = ['plan', 'check', 'finish', 'new-epoch'] as const;
+const ACTIONS = ['plan', 'check', 'new-epoch'] as const;
 
 export function readMigrateOptions(given: GivenOptions<MigrateOptionName>): MigrateOptions {
   const chosen = ACTIONS.filter((action) => given.on(action));
@@ -52,12 +45,9 @@ export function readMigrateOptions(given: GivenOptions<MigrateOptionName>): Migr
     throw new UsageError(`${names} are mutually exclusive`);
   }
   const action = chosen[0] ?? 'migrate';
-  const json = given.on('json');
-  if (action === 'finish') return { action, json };
-  if (given.text('data-dir') !== undefined)
-    throw new UsageError('the file backend needs no migration');
   const path = given.text('database-url-file');
   if (path === undefined) throw new UsageError('specify the database with --database-url-file');
   const urlFile = parsePath(given.origin('database-url-file'), path);
-  return { action, urlFile, insecureTls: given.on('database-insecure-tls'), json };
+  const insecureTls = given.on('database-insecure-tls');
+  return { action, urlFile, insecureTls, json: given.on('json') };
 }

@@ -1,0 +1,4 @@
+-- min-binary-schema: 11
+--
+-- Release 3.0 changes no table. This migration keeps releases before 2.0 from starting on its
+-- database.
