@@ -9,6 +9,7 @@ import {
   RELEASE_1_4,
   RELEASE_1_5,
   RELEASE_1_6,
+  RELEASE_1_7,
   RELEASE_BEFORE_BINDINGS,
   RELEASE_BEFORE_MIGRATIONS,
   testWithRelease,
@@ -20,6 +21,7 @@ import { checkSetup } from './setup.js';
 testWithRelease(
   t,
   [
+    RELEASE_1_7,
     RELEASE_1_6,
     RELEASE_1_5,
     RELEASE_1_4,

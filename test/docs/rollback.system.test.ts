@@ -36,8 +36,6 @@ testWithRelease(t, LAST_RELEASE, 'the notes name what that release rejects', asy
   // The address is checked after the names in server.env, so this starts no server.
   const started = await released('halo', 'up', '--listen', 'no address');
   matches(t, started, { code: 2, err: containing('listen') });
-  const [, key, file] = /add\s`(.+?)` to its `(.+?)`/.exec(notes) ?? [];
-  if (file) setup.edit(`halos/policy/${file}`, (text) => `${text}${key}\n`);
   matches(t, await released('halo', 'policy', 'check', 'halos/policy'), { code: 0 });
   const checked = await released('halo-gateway', 'check', '--config-file', 'halos/gateway.yaml');
   matches(t, checked, { code: 0 });
@@ -81,7 +79,9 @@ testWithRelease(t, LAST_RELEASE, 'a used setup upgrades and rolls back', async (
   await setup.must('halo', 'init', 'halos', '--update', '--yes');
   await setup.admin('PUT', '/kill-list/agent/after', { reason: 'A test.' });
   await setup.stop();
-  writeFileSync(sinks, 'sinks: [{name: dm, type: webhook, format: slack-dm, tokenFile: token}]\n');
+  // The release rejects this sink, as it would any setting of a later one.
+  writeFileSync(sinks, 'sinks: [{name: dm, type: of-a-later-release}]\n');
+  setup.edit('halos/policy/hooks.cedar', (text) => `${text}// A later change\n`);
 
   // A later copy has the newer settings, so the rollback must not use it.
   matches(t, await follow('mkdir -p /backup'), { code: 0, err: '' });
@@ -90,7 +90,12 @@ testWithRelease(t, LAST_RELEASE, 'a used setup upgrades and rolls back', async (
   const rolledBack = await follow('newer-settings');
   matches(t, rolledBack, { code: 0, out: /^\+\+\+ policy\/hooks/m, err: '' });
   matches(t, rolledBack.out, /^\+\/\/ A later rule/m, 'a new file is shown in full');
-  matches(t, rolledBack.out, /^\+sinks: .*slack-dm/m, 'changes outside the policy are shown too');
+  matches(
+    t,
+    rolledBack.out,
+    /^\+sinks: .*of-a-later-release/m,
+    'changes outside the policy are shown too',
+  );
   setup.pathOf = released;
   await setup.must('halo', 'policy', 'check', 'halos/policy');
   await setup.up();

@@ -1,6 +1,7 @@
 /** `halo init --check` and `--update` on the setups of releases before the last one. */
 import { writeFileSync } from 'node:fs';
 import t from 'tap';
+import { matches } from '#test/fixtures/match.js';
 import {
   RELEASE_1_0,
   RELEASE_1_1,
@@ -9,6 +10,7 @@ import {
   RELEASE_1_4,
   RELEASE_1_5,
   RELEASE_1_6,
+  RELEASE_1_7,
   testWithRelease,
 } from '../server/fixtures/released-build.js';
 import { DOMAIN } from './fixtures/checked-setup.js';
@@ -20,6 +22,15 @@ testWithRelease(
   'a setup is updated, and keeps its own rule',
   (t, program) => checkUpdate(t, releasedSetup(t, program)),
 );
+
+testWithRelease(t, RELEASE_1_7, 'the changed defaults are reported', async (t, program) => {
+  const setup = releasedSetup(t, program);
+  matches(t, await setup.steps(), [
+    /hideSecrets/,
+    /HALO_AUDIT_ARCHIVE_AFTER/,
+    /^policy: \d+ starter rules? to update$/,
+  ]);
+});
 
 testWithRelease(t, RELEASE_1_4, 'the faults of its services are reported', async (t, program) => {
   const setup = releasedSetup(t, program, ...DOMAIN);

@@ -13,11 +13,7 @@ testWithRelease(
   'a setup is updated, and keeps its own rule',
   async (t, program) => {
     const setup = releasedSetup(t, program);
-    matches(t, await setup.steps(), [
-      /hideSecrets/,
-      /HALO_AUDIT_ARCHIVE_AFTER/,
-      /^policy: \d+ starter rules? to update$/,
-    ]);
+    t.strictSame(await setup.steps(), []);
     await checkUpdate(t, setup);
   },
 );

@@ -12,6 +12,7 @@ import {
   RELEASE_1_3,
   RELEASE_1_4,
   RELEASE_1_7,
+  RELEASE_2_0,
   RELEASE_BEFORE_BINDINGS,
 } from '#test/apps/server/fixtures/released-build.js';
 import { Issuer, TOOLS, workloadEntry } from '#test/fixtures/agents/issuer.js';
@@ -37,6 +38,15 @@ action "shell:run" appliesTo {
 };`;
 const DEPLOY_RULES = `@id("deployments") @approval("required")
 permit (principal, action == Action::"deploy", resource is Service);`;
+
+const FILE_SCHEMA = `entity File;
+action "file:read", "file:write" appliesTo {
+  principal: [Agent], resource: [File], context: { path: String }
+};`;
+const FILE_RULES = `@id("files")
+permit (principal, action in [Action::"file:read", Action::"file:write"], resource is File);
+@id("no-env")
+forbid (principal, action == Action::"file:read", resource) when { context.path like "*.env" };`;
 
 const BUDGETS = [{ name: 'spend', unit: 'microusd', period: '30d', limit: 1000 }];
 const BUDGETS_OF_1_4 = [
@@ -74,6 +84,7 @@ export class Configuration {
       ...(release.isAtLeast(RELEASE_1_3) ? [this.partOf13()] : []),
       ...(release.isAtLeast(RELEASE_1_4) ? [this.partOf14()] : []),
       ...(release.isAtLeast(RELEASE_1_7) ? [this.partOf17()] : []),
+      ...(release.isAtLeast(RELEASE_2_0) ? [this.partOf20()] : []),
     ];
     const files = parts
       .flatMap(({ policy }) => Object.entries(policy))
@@ -221,6 +232,18 @@ export class Configuration {
         'budgets.yaml': { budgets: [...BUDGETS_OF_1_4, perTeam] },
         'portal.yaml': { enrollment: { groups: ['dev'], agentSignIn: true } },
         'workloads.yaml': { ...WORKLOADS_OF_1_0, personal },
+      },
+      options: [],
+    };
+  }
+
+  private partOf20(): Part {
+    const commands = [rule('removing', 'permit', 'rm'), rule('applying', 'approval', 'tofu')];
+    return {
+      policy: {
+        'schema.cedarschema': SCHEMA + FILE_SCHEMA,
+        'files.cedar': FILE_RULES,
+        'commands.cedar': commands.join(''),
       },
       options: [],
     };

@@ -4,8 +4,16 @@ import type { Site } from './site.js';
 
 const PATH = '/api/v1/hooks/calls';
 
-/** Returns the server's result. The call has only the fields that the server's schema lists. */
-export async function hookCall(site: Site, credential: string, command: string): Promise<any> {
+/**
+ * Returns the server's result. The call has only the fields that the server's schema lists. The
+ * attempts of one call have the same `id`.
+ */
+export async function hookCall(
+  site: Site,
+  credential: string,
+  command: string,
+  id?: string,
+): Promise<any> {
   const { directory } = site.installation;
   const tool = { tool_name: 'Bash', tool_input: { command } };
   const event = { hook_event_name: 'PreToolUse', session_id: 'hooked', cwd: directory, ...tool };
@@ -19,7 +27,8 @@ export async function hookCall(site: Site, credential: string, command: string):
   const { paths } = (await site.server.call('GET', '/openapi.json')).json;
   const { schema } = paths[PATH].post.requestBody.content['application/json'];
   const actions = body.actions.map((action) => listedIn(schema.properties.actions.items, action));
-  return site.must('POST', '/hooks/calls', listedIn(schema, { ...body, actions }), credential);
+  const path = id === undefined ? '/hooks/calls' : `/hooks/calls?id=${id}`;
+  return site.must('POST', path, listedIn(schema, { ...body, actions }), credential);
 }
 
 function listedIn(schema: { readonly properties: object }, fields: object): object {

@@ -1,4 +1,5 @@
 /** What an administrator reads from the release, to compare with what this build returns. */
+import { RELEASE_2_0 } from '#test/apps/server/fixtures/released-build.js';
 import type { Site } from './site.js';
 
 /** These report on the running process, or grow with each start. Samples check their data. */
@@ -30,8 +31,8 @@ const CHANGING_FIELDS = [
   'hint',
   'message',
 ];
-/** These fields show a default that the changelog announces as changed. */
-const NEW_DEFAULTS = ['enforceVersions'];
+/** These fields show a default that release 2.0 has changed, as its changelog announces. */
+const DEFAULTS_OF_2_0 = ['enforceVersions'];
 
 /** By path. */
 export type Responses = ReadonlyMap<string, unknown>;
@@ -59,17 +60,19 @@ function isPlainRead(operation: any): boolean {
 
 /** The values that this build no longer returns. It may add fields. */
 export async function lostValues(site: Site, released: Responses): Promise<string[]> {
+  const changedDefaults = site.release.isAtLeast(RELEASE_2_0) ? [] : DEFAULTS_OF_2_0;
+  const ignored = [...CHANGING_FIELDS, ...changedDefaults];
   const lost: string[] = [];
   for (const [path, body] of released)
-    lost.push(...differences(path, body, await site.must('GET', path)));
+    lost.push(...differences(path, body, await site.must('GET', path), ignored));
   return lost;
 }
 
-function differences(path: string, before: any, now: any): string[] {
+function differences(path: string, before: any, now: any, ignored: readonly string[]): string[] {
   const changed = () => [`${path} was ${JSON.stringify(before)}, and is ${JSON.stringify(now)}`];
   if (typeof before !== 'object' || before === null) return before === now ? [] : changed();
   if (Array.isArray(before) && before.length !== now?.length) return changed();
   return Object.keys(before)
-    .filter((key) => !CHANGING_FIELDS.includes(key) && !NEW_DEFAULTS.includes(key))
-    .flatMap((key) => differences(`${path}.${key}`, before[key], now?.[key]));
+    .filter((key) => !ignored.includes(key))
+    .flatMap((key) => differences(`${path}.${key}`, before[key], now?.[key], ignored));
 }

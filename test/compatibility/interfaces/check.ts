@@ -20,19 +20,24 @@ const PROGRAMS = { runHalo, runHalod, runHaloGateway, runHaloServer, runHaloShad
 
 /** The breaks since the last release that the changelog announces. Empty them after a release. */
 const ANNOUNCED = {
-  routes: ['POST /api/v1/hooks/calls body.project is now required'],
-  codes: ['replica_outdated', 'report_limit_reached'],
+  routes: ['hasOrigins', 'hasBilling', 'hasRules', 'hasToolErrors', 'hasRuns'].map(
+    (flag) => `POST /api/v1/calls body.${flag} is gone`,
+  ),
+  codes: [],
+  commands: ['halo-server migrate --data-dir is gone', 'halo-server migrate --finish is gone'],
 };
 
 export async function checkCommands(t: Test, release: Release): Promise<void> {
+  const breaks: string[] = [];
   for (const [name, program] of Object.entries(PROGRAMS)) {
     const current = await commandsOf(program as Program);
     const released = await commandsOf(
       (await release.exported<Program>(name))!,
       release.require('commander').Command,
     );
-    t.strictSame(commandBreaks(released, current), [], current.name());
+    breaks.push(...commandBreaks(released, current));
   }
+  t.strictSame(breaks, ANNOUNCED.commands);
 }
 
 export async function checkRoutes(t: Test, release: Release): Promise<void> {

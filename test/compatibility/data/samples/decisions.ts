@@ -7,6 +7,7 @@ import {
   RELEASE_1_1,
   RELEASE_1_3,
   RELEASE_1_6,
+  RELEASE_2_0,
   RELEASE_BEFORE_BINDINGS,
 } from '#test/apps/server/fixtures/released-build.js';
 import { PUBLIC_URL } from '#test/fixtures/agents/site.js';
@@ -51,6 +52,37 @@ export const approvals: Sample = {
         t.equal((await deploy({ approval })).decision, 'allow');
       for (const approval of [redeemed, denied])
         t.equal((await deploy({ approval })).decision, 'deny');
+    };
+  },
+};
+
+export const approvalHistory: Sample = {
+  name: 'the history of approvals',
+  since: RELEASE_2_0,
+  async store(site) {
+    const browser = await site.signIn('ola');
+    const { credential } = await site.server.enroll('ola@example.com');
+    const request = async (word: string): Promise<string> =>
+      (await hookCall(site, credential, `tofu ${word}`)).approval;
+    const refs = [await request('apply'), await request('destroy'), await request('import')];
+    await site.must('POST', `/decisions/${refs[0]}/approve`, WHY);
+    await site.must('POST', `/decisions/${refs[1]}/deny`, WHY);
+    await request('apply');
+    site.watched.push('/approvals?status=all', ...refs.map((ref) => `/approvals/${ref}`));
+    return async (t) => {
+      const added = await request('refresh');
+      const history = [
+        { ref: added, approval: { status: 'pending' } },
+        { ref: refs[2], approval: { status: 'pending' } },
+        { ref: refs[1], approval: { status: 'denied' }, arguments: { command: 'tofu destroy' } },
+        { ref: refs[0], approval: { status: 'redeemed' }, arguments: { command: 'tofu apply' } },
+      ];
+      const { items } = await site.must('GET', '/approvals?status=all');
+      const listed = items.filter(({ ref }: any) => ref === added || refs.includes(ref));
+      matches(t, listed, history, 'the history of all users continues');
+      const headers = { accept: 'application/json' };
+      const own = await browser.open(`${PUBLIC_URL}/api/v1/me/approvals?status=all`, { headers });
+      matches(t, JSON.parse(own.text).items, history, 'the user’s own history continues');
     };
   },
 };
@@ -143,6 +175,24 @@ export const hooks: Sample = {
     return async (t) => {
       t.equal((await check(hooked.id)).missing, false);
       t.strictSame(await withoutHook(site, 'device'), [unhooked.id]);
+    };
+  },
+};
+
+export const callAttempts: Sample = {
+  name: 'a hook call that is repeated across the upgrade',
+  since: RELEASE_2_0,
+  async store(site) {
+    const { credential } = await site.server.enroll('rex');
+    const path = '/calls?user=rex';
+    await hookCall(site, credential, 'rm first', 'first');
+    await site.until(path, ({ items }) => items.length === 1);
+    return async (t) => {
+      // The file backend keeps the attempts only in memory.
+      if (site.database) await hookCall(site, credential, 'rm first', 'first');
+      const { ref } = await hookCall(site, credential, 'rm second', 'second');
+      await site.until(path, ({ items }) => items.some((one: any) => one.requestId === ref));
+      t.equal((await site.must('GET', path)).items.length, 2, 'each call is recorded once');
     };
   },
 };

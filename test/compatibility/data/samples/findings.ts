@@ -1,6 +1,11 @@
 /** Secrets that gateways found, and conversations that providers stopped. */
-import { RELEASE_1_4, RELEASE_1_7 } from '#test/apps/server/fixtures/released-build.js';
+import {
+  RELEASE_1_4,
+  RELEASE_1_7,
+  RELEASE_2_0,
+} from '#test/apps/server/fixtures/released-build.js';
 import { matches } from '#test/fixtures/match.js';
+import { hookCall } from '../hook-call.js';
 import type { Sample } from '../site.js';
 
 const PATH = '/secret-findings';
@@ -42,6 +47,23 @@ export const hiddenSecrets: Sample = {
     return async (t) => {
       await report();
       t.equal((await site.must('GET', `${PATH}?state=hidden`)).items.length, 1, 'it is not new');
+    };
+  },
+};
+
+export const hidingSessions: Sample = {
+  name: 'a session from which a secret was hidden',
+  since: RELEASE_2_0,
+  async store(site) {
+    const hiding = await site.server.enroll('wes');
+    const plain = await site.server.enroll('wes');
+    const session = { device: hiding.id, user: 'wes', agent: 'codex', session: 'hooked' };
+    await site.must('POST', '/hooks/hiding-sessions', session, await site.gateway('sessions'));
+    return async (t) => {
+      matches(t, await hookCall(site, plain.credential, 'rm .env'), { decision: 'allow' });
+      const guarded = await hookCall(site, hiding.credential, 'rm .env');
+      t.not(guarded.decision, 'allow');
+      t.strictSame(guarded.reasons, ['confirmation_required', 'secret_file_rewrite']);
     };
   },
 };

@@ -5,6 +5,7 @@ import {
   RELEASE_1_1,
   RELEASE_1_5,
   RELEASE_1_7,
+  RELEASE_2_0,
   RELEASE_BEFORE_BINDINGS,
 } from '#test/apps/server/fixtures/released-build.js';
 import { claimsOf, exchangeForm } from '#test/fixtures/agents/issuer.js';
@@ -26,6 +27,27 @@ import { type Sample, type Site, WHY } from '../site.js';
 
 /** Removing a fifth of this many users is recorded as a mass removal. */
 const PROVISIONED = 60;
+
+const LEAVER = 'lou@example.com';
+
+export const leavers: Sample = {
+  name: 'the kill of a deactivated user’s address',
+  since: RELEASE_2_0,
+  async store(site) {
+    const scim = (method: string, path: string, active: boolean) => {
+      const user = { userName: 'lou', emails: [{ value: LEAVER, primary: true }], active };
+      return scimOf(site.server, SCIM_TOKEN)(method, path, user);
+    };
+    const path = `/Users/${(await scim('POST', '/Users', true)).json.id}`;
+    const { credential } = await site.server.enroll(LEAVER);
+    await scim('PUT', path, false);
+    return async (t) => {
+      t.equal(await site.server.authenticate(credential), 'device_killed');
+      await scim('PUT', path, true);
+      t.equal(await site.server.authenticate(credential), 'in', 'a reactivation lifts the kill');
+    };
+  },
+};
 
 export const directory: Sample = {
   name: 'SCIM users and groups',
@@ -56,7 +78,8 @@ export const directory: Sample = {
       await scim('PUT', `/Users/${users[3].id}`, { userName: 'still-killed', externalId: 'id-3' });
       const { entries } = await site.must('GET', '/kill-list');
       const killed = entries.filter(({ kind }: any) => kind === 'user').map(({ id }: any) => id);
-      t.strictSame(killed.sort(), ['still-killed', 'user-3'], 'a kill follows a rename');
+      const left = site.release.isAtLeast(RELEASE_2_0) ? [LEAVER] : [];
+      t.strictSame(killed.sort(), [...left, 'still-killed', 'user-3'], 'a kill follows a rename');
     };
   },
 };
@@ -95,6 +118,40 @@ export const sessions: Sample = {
         await Promise.all([signedIn, revoked, signedOut].map(statusOf)),
         [200, 401, 401],
       );
+    };
+  },
+};
+
+export const objectVersions: Sample = {
+  name: 'the version of an object',
+  since: RELEASE_2_0,
+  async store(site) {
+    const { id } = await site.must('POST', '/gateways', { name: 'versioned' });
+    const versionNow = async (): Promise<string> =>
+      (await site.must('GET', `/versions?object=gateway/${id}`)).version;
+    const rotate = (seen: string) =>
+      site.outcome('POST', `/gateways/${id}/rotate?seen=${seen}`, {});
+    const outdated = await versionNow();
+    await site.must('POST', `/gateways/${id}/rotate`, {});
+    const version = await versionNow();
+    return async (t) => {
+      t.equal(await rotate(outdated), 'object_changed');
+      t.equal(await rotate(version), 'ok');
+    };
+  },
+};
+
+export const storedIds: Sample = {
+  name: 'the owner of a stored ID',
+  since: RELEASE_2_0,
+  async store(site) {
+    const token = await site.gateway('owners');
+    const [id, owner, other] = ['a', 'b', 'c'].map((digit) => digit.repeat(20));
+    await site.must('POST', '/stored-ids', { items: [{ id, owner }] }, token);
+    return async (t) => {
+      const lookUp = async (asker?: string) =>
+        (await site.must('POST', '/stored-ids/lookups', { owner: asker, ids: [id] }, token)).owners;
+      t.strictSame([await lookUp(owner), await lookUp(other)], [['same'], ['other']]);
     };
   },
 };

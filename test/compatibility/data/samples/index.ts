@@ -2,8 +2,10 @@
 import type { Sample } from '../site.js';
 import { auditLog, leases } from './audit-log.js';
 import {
+  approvalHistory,
   approvals,
   callApprovals,
+  callAttempts,
   confirmations,
   hooks,
   jobsWithoutHooks,
@@ -26,15 +28,18 @@ import {
   profiles,
 } from './devices.js';
 import { appliedEdits, editsOfLimits, pendingEdits } from './edits.js';
-import { findings, hiddenSecrets, safetyStops } from './findings.js';
+import { findings, hiddenSecrets, hidingSessions, safetyStops } from './findings.js';
 import {
   agentSignIns,
   agentTokens,
   apiKeys,
   connections,
   directory,
+  leavers,
+  objectVersions,
   rotatedKeys,
   sessions,
+  storedIds,
 } from './identity.js';
 import { shadowTraffic } from './shadow.js';
 import {
@@ -42,6 +47,7 @@ import {
   calls,
   keyUse,
   ownLimits,
+  raises,
   repositories,
   seats,
   unbudgetedCalls,
@@ -49,6 +55,7 @@ import {
 
 export const SAMPLES: readonly Sample[] = [
   appliedEdits,
+  leavers,
   directory,
   sessions,
   calls,
@@ -69,9 +76,12 @@ export const SAMPLES: readonly Sample[] = [
   keyUse,
   findings,
   hiddenSecrets,
+  hidingSessions,
+  storedIds,
   safetyStops,
   connections,
   approvals,
+  approvalHistory,
   callApprovals,
   toolCalls,
   mandates,
@@ -81,6 +91,7 @@ export const SAMPLES: readonly Sample[] = [
   trials,
   budgets,
   ownLimits,
+  raises,
   unbudgetedCalls,
   repositories,
   seats,
@@ -89,6 +100,8 @@ export const SAMPLES: readonly Sample[] = [
   experiments,
   editsOfLimits,
   kills,
+  objectVersions,
+  callAttempts,
   auditLog,
   pendingDeliveries,
   pendingNotices,

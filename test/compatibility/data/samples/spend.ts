@@ -11,6 +11,7 @@ import {
   RELEASE_1_3,
   RELEASE_1_4,
   RELEASE_1_7,
+  RELEASE_2_0,
   RELEASE_BEFORE_BINDINGS,
 } from '#test/apps/server/fixtures/released-build.js';
 import { matches } from '#test/fixtures/match.js';
@@ -85,6 +86,28 @@ export const ownLimits: Sample = {
       for (const path of paths) await site.until(path, ({ limit }) => limit === 10);
       change(/per-key/, 'renamed');
       await site.until(`/budgets/renamed?explain=${id}`, ({ limit }) => limit === 10);
+    };
+  },
+};
+
+export const raises: Sample = {
+  name: 'an active and an ended raise',
+  since: RELEASE_2_0,
+  async store(site) {
+    const { credential } = await site.server.enroll('rita');
+    const grant = async (amount: number): Promise<string> => {
+      const path = '/me/budgets/per-user/requests';
+      const { id } = await site.must('POST', path, { amount, ...WHY }, credential);
+      await site.must('POST', `/requests/${id}/approve`, WHY);
+      return id;
+    };
+    await site.must('POST', `/requests/${await grant(5)}/end`, WHY);
+    const active = await grant(20);
+    const path = '/budgets/per-user?explain=rita';
+    return async (t) => {
+      matches(t, await site.must('GET', path), { limit: 1e9 + 20, raises: [{ request: active }] });
+      await site.must('POST', `/requests/${active}/end`, WHY);
+      t.equal((await site.must('GET', path)).limit, 1e9);
     };
   },
 };
@@ -180,7 +203,7 @@ export const repositories: Sample = {
       await site.must(
         'POST',
         '/calls',
-        { batchId: ids.next(Date.now()), hasOrigins: true, records: [record] },
+        { batchId: ids.next(Date.now()), records: [record] },
         token,
       );
       matches(t, (await site.must('GET', '/calls?user=pat')).items, [origin]);
