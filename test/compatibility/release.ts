@@ -1,15 +1,12 @@
 /** A release under test: its programs, its place in the history, and its unbundled modules. */
-import { execFile, spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { promisify } from 'node:util';
 import { build } from 'esbuild';
 import type { Test } from 'tap';
 import { extractSources } from '../apps/server/fixtures/released-build.js';
-
-const run = promisify(execFile);
+import { mustRun, runSync, succeeds } from '../fixtures/programs/child.js';
 
 const COMPILER = 'node_modules/typescript-native/bin/tsc';
 /** Writes a module that `halod` imports, since 1.7. */
@@ -58,7 +55,7 @@ export class Release {
       logLevel: 'error',
     });
     if (existsSync(join(folder, PLUGIN_SCRIPT)))
-      await run(process.execPath, [PLUGIN_SCRIPT], { cwd: folder });
+      await mustRun(process.execPath, [PLUGIN_SCRIPT], { cwd: folder });
     return new Release(commit, dirname(server), folder, compiled);
   }
 
@@ -66,12 +63,12 @@ export class Release {
   async emitDeclarations(): Promise<void> {
     const project = join(this.checkout, 'tsconfig.sdk.json');
     writeFileSync(project, JSON.stringify(SDK_PROJECT));
-    await run(process.execPath, [COMPILER, '--project', project]);
+    await mustRun(process.execPath, [COMPILER, '--project', project]);
   }
 
   /** Whether this is the release `commit` or a later one. */
   isAtLeast(commit: string): boolean {
-    return spawnSync('git', ['merge-base', '--is-ancestor', commit, this.commit]).status === 0;
+    return succeeds('git', ['merge-base', '--is-ancestor', commit, this.commit]);
   }
 
   program(name: string): string {
@@ -87,8 +84,8 @@ export class Release {
   async exported<Value>(name: string): Promise<Value | undefined> {
     const declaration = `^export (const|async function|function) ${name}[ :(]`;
     const search = ['grep', '--files-with-matches', '-E', declaration, this.commit, '--', 'src'];
-    const { stdout } = spawnSync('git', search, { encoding: 'utf8' });
-    const [, module] = /:src\/(.*)\.ts\n/.exec(stdout) ?? [];
+    const { out } = runSync('git', search);
+    const [, module] = /:src\/(.*)\.ts\n/.exec(out) ?? [];
     if (module === undefined) return undefined;
     return (await import(pathToFileURL(join(this.compiled, `${module}.js`)).href))[name];
   }

@@ -1,7 +1,5 @@
 /** Migrations run once, in one transaction, and determine which binaries can use the result. */
-import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 import pg from 'pg';
 import t from 'tap';
 import { REPLICA_VERSION_MIN } from '#runtime/supported-versions.js';
@@ -10,6 +8,7 @@ import { check, type MigrationResult, migrate, plan } from '#storage/postgres/mi
 import { type Migration, readMigrations } from '#storage/postgres/migration/migrations.js';
 import { matches, rejectsWith } from '../fixtures/match.js';
 import { startCluster } from '../fixtures/postgres/database.js';
+import { mustRun } from '../fixtures/programs/child.js';
 
 const cluster = await startCluster();
 t.teardown(() => cluster.stop());
@@ -62,11 +61,10 @@ t.test('each database gets its own epoch', async (t) => {
 t.test('only one of several processes that start on an empty database migrates', async (t) => {
   const { ownerUrl, sql } = await cluster.emptyDatabase();
   const program = fileURLToPath(new URL('./fixtures/migrator.js', import.meta.url));
-  const run = promisify(execFile);
   const ended = await Promise.all(
-    Array.from({ length: 4 }, () => run(process.execPath, [program, ownerUrl])),
+    Array.from({ length: 4 }, () => mustRun(process.execPath, [program, ownerUrl])),
   );
-  const applied = ended.map(({ stdout }) => (JSON.parse(stdout) as MigrationResult).applied.length);
+  const applied = ended.map((stdout) => (JSON.parse(stdout) as MigrationResult).applied.length);
   t.strictSame(applied.sort(), [0, 0, 0, newest.length]);
   t.strictSame(await sql('SELECT count(*)::int AS n FROM halo_schema_migrations'), [
     { n: newest.length },

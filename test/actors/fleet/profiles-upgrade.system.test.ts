@@ -1,13 +1,10 @@
-/** Profiles with the server and the `halod` of the last release. */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { text } from 'node:stream/consumers';
 import t from 'tap';
 import { LAST_RELEASE, testWithRelease } from '../../apps/server/fixtures/released-build.js';
 import { STARTER } from '../../fixtures/hooks/starter.js';
 import { matches } from '../../fixtures/match.js';
+import { run } from '../../fixtures/programs/child.js';
 import { HaloServer, newInstallation } from '../../fixtures/programs/halo-server.js';
 import { programPath } from '../../fixtures/programs/new-setup.js';
 
@@ -24,10 +21,9 @@ testWithRelease(t, LAST_RELEASE, 'each halod works with each server', async (t, 
   const oldHalod = join(dirname(oldServer), 'halod.js');
   const newHalod = programPath('halod');
   const halod = async (program: string, ...args: string[]): Promise<string> => {
-    const child = spawn(process.execPath, [program, ...args], { cwd: home, env: { HOME: home } });
-    const closed = once(child, 'close');
-    const [out, err] = await Promise.all([text(child.stdout), text(child.stderr)]);
-    t.equal((await closed)[0], 0, `halod ${args.join(' ')}: ${err}`);
+    const options = { cwd: home, env: { HOME: home } };
+    const { code, out, err } = await run(process.execPath, [program, ...args], options);
+    t.equal(code, 0, `halod ${args.join(' ')}: ${err}`);
     return out;
   };
   let server = await HaloServer.start(installation, storage, options);

@@ -3,7 +3,6 @@
  * a network namespace that has only loopback. `terraform`, `git` and `kubectl` only create a file.
  */
 
-import { spawnSync } from 'node:child_process';
 import {
   copyFileSync,
   existsSync,
@@ -30,6 +29,7 @@ import { ScriptedModel, type Step } from '../../fixtures/hooks/scripted-model.js
 import { TcpProxy } from '../../fixtures/http/tcp-proxy.js';
 import { requireInstalled, requirePrograms } from '../../fixtures/installed.js';
 import { matches } from '../../fixtures/match.js';
+import { runSync } from '../../fixtures/programs/child.js';
 import { eventually } from '../../fixtures/programs/halo-server.js';
 import { NewSetup, programPath } from '../../fixtures/programs/new-setup.js';
 import { RELEASE_1_3, testWithRelease } from '../server/fixtures/released-build.js';
@@ -255,9 +255,9 @@ if (Object.keys(networkInterfaces()).join() === 'lo' && process.argv[2] === 'iso
   const script = 'ip link set lo up && exec "$0" "$1" isolated';
   const namespace = process.getuid?.() === 0 ? ['--net'] : ['--net', '--map-root-user'];
   const args = [...namespace, 'sh', '-c', script, process.execPath, fileURLToPath(import.meta.url)];
-  const { status, stdout, stderr } = spawnSync('unshare', args, { encoding: 'utf8' });
+  const { code, out, err } = runSync('unshare', args);
   t.test('both clients pass in a network namespace', async (t) => {
-    t.comment(stdout + stderr);
-    t.equal(status, 0);
+    t.comment(out + err);
+    t.equal(code, 0);
   });
 }

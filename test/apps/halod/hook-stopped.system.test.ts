@@ -1,18 +1,12 @@
-/**
- * Calls that `halod hook` stops: confirmations in the console and canceled approvals, on two
- * replicas and beside the last release. Commands are only decided, never run.
- */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { appendFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { text } from 'node:stream/consumers';
 import t, { type Test } from 'tap';
 import { WITHIN_MS } from '../../fixtures/gateway/site.js';
 import { STARTER, writeFiles } from '../../fixtures/hooks/starter.js';
 import { keepAlive } from '../../fixtures/keep-alive.js';
 import { containing, matches } from '../../fixtures/match.js';
 import { openStore } from '../../fixtures/postgres/stores.js';
+import { Child } from '../../fixtures/programs/child.js';
 import { allChained, startReplicas } from '../../fixtures/programs/halo-cluster.js';
 import { eventually, HaloServer, newInstallation } from '../../fixtures/programs/halo-server.js';
 import { programPath } from '../../fixtures/programs/new-setup.js';
@@ -70,10 +64,11 @@ async function laptop(t: Test, user = `user-${users}`) {
     const { client = 'codex', wait = '0s', program = programPath('halod') } = run;
     const hook = [process.execPath, program, 'hook', client, '--wait', wait];
     const args = ['-c', run.script ?? 'exec "$@"', 'sh', ...hook];
-    const child = spawn('/bin/sh', args, { cwd, env: { HOME: home, ...run.env } });
+    const child = new Child('/bin/sh', args, { cwd, env: { HOME: home, ...run.env } });
+    t.teardown(() => child.stop('SIGKILL'));
     const event = { session_id: 's', cwd, tool_name: 'Bash', tool_input: { command } };
-    child.stdin.on('error', () => undefined).end(JSON.stringify({ ...event, ...run.event }));
-    const result = Promise.all([text(child.stdout), text(child.stderr)]).then(([out, err]) => {
+    child.stdin.end(JSON.stringify({ ...event, ...run.event }));
+    const result = child.ended().then(({ out, err }) => {
       if (out === '') return err || 'silent';
       const { permissionDecision, permissionDecisionReason } = JSON.parse(out).hookSpecificOutput;
       return `${permissionDecision}: ${permissionDecisionReason}`;
@@ -216,7 +211,7 @@ t.test('a canceled hook withdraws its request, and the call can ask again', asyn
   const { credential: token } = (await laptop(t)).machine.identity;
   const cancel = `/api/v1/hooks/calls/${signaled.ref}/cancel`;
   t.equal((await one.call('POST', cancel, { token })).status, 404, 'another device cannot');
-  signaled.child.kill('SIGTERM');
+  signaled.child.signal('SIGTERM');
   t.match(await signaled.result, /^deny: .*canceled/);
   await untilWithdrawn(signaled.ref);
   t.equal((await approve(signaled.ref)).status, 409);
@@ -225,18 +220,18 @@ t.test('a canceled hook withdraws its request, and the call can ask again', asyn
   ]);
 
   const killed = await startWaiting();
-  killed.child.kill('SIGKILL');
+  killed.child.signal('SIGKILL');
   await untilWithdrawn(killed.ref);
 
   const orphaned = await startWaiting({ script: '"$@"; exit' });
-  orphaned.child.kill('SIGKILL');
+  orphaned.child.signal('SIGKILL');
   t.match(await orphaned.result, /^deny: .*canceled/);
   await untilWithdrawn(orphaned.ref);
 
   const unread = await startWaiting({ script: '"$@"; exit' });
   unread.result.catch(() => undefined);
   unread.child.stdout.destroy();
-  await Promise.all([untilWithdrawn(unread.ref), once(unread.child, 'exit')]);
+  await Promise.all([untilWithdrawn(unread.ref), unread.child.ended()]);
 });
 
 t.test('a resident process withdraws a request, and its death redeems nothing twice', async (t) => {
@@ -246,7 +241,7 @@ t.test('a resident process withdraws a request, and its death redeems nothing tw
   await residents.startBy(() => bash('ls', run));
   const orphaned = await startWaiting({ ...run, script: '"$@"; exit' });
   t.strictSame(residents.idle, [], 'the resident process has the call');
-  orphaned.child.kill('SIGKILL');
+  orphaned.child.signal('SIGKILL');
   t.match(await orphaned.result, /^deny: .*canceled/);
   await untilWithdrawn(orphaned.ref);
 

@@ -1,12 +1,11 @@
 /** An installation on one backend, which a release serves first, and then this build. */
-import { execFile } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import type { Test } from 'tap';
 import { PUBLIC_URL } from '#test/fixtures/agents/site.js';
 import { Browser } from '#test/fixtures/http/browser.js';
 import { openDatabases, type TestDatabase } from '#test/fixtures/postgres/database.js';
+import { mustRun } from '#test/fixtures/programs/child.js';
 import {
   ADMIN_TOKEN,
   eventually,
@@ -148,6 +147,6 @@ export class Site {
   private async migrate(program: string): Promise<void> {
     if (this.database === undefined) return;
     const args = [program, 'migrate', '--database-url-file', urlFileOf(this.database.ownerUrl)];
-    await promisify(execFile)(process.execPath, args);
+    await mustRun(process.execPath, args);
   }
 }

@@ -1,6 +1,3 @@
-/** Runs `journey.ts` under Wine, with the Windows builds of Node and PowerShell 7. */
-import { spawn, spawnSync } from 'node:child_process';
-import { once } from 'node:events';
 import {
   closeSync,
   copyFileSync,
@@ -16,6 +13,7 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t, { type Test } from 'tap';
 import { requireInstalled, requirePrograms } from '#test/fixtures/installed.js';
+import { run, runSync } from '#test/fixtures/programs/child.js';
 import { NewSetup } from '#test/fixtures/programs/new-setup.js';
 import { RELEASE_1_1, testWithRelease } from '../../server/fixtures/released-build.js';
 
@@ -42,7 +40,7 @@ async function startWine(t: Test): Promise<(t: Test, ...args: string[]) => Promi
     WINEPREFIX: dirname(drive),
   };
   t.teardown(() => {
-    for (const option of ['--kill', '--wait']) spawnSync('wineserver', [option], { env });
+    for (const option of ['--kill', '--wait']) runSync('wineserver', [option], { env });
     rmSync(home, { recursive: true });
   });
   const wine = async (t: Test, args: string[], variables = {}): Promise<void> => {
@@ -51,14 +49,13 @@ async function startWine(t: Test): Promise<(t: Test, ...args: string[]) => Promi
     const logFile = join(home, 'log');
     writeFileSync(logFile, '');
     const log = openSync(logFile, 'a');
-    const child = spawn('wine', args, {
+    const { code } = await run('wine', args, {
       env: { ...env, ...variables },
       cwd: home,
       stdio: ['ignore', log, log],
       timeout: RUN_MS_MAX,
       killSignal: 'SIGKILL',
     });
-    const [code] = await once(child, 'exit');
     closeSync(log);
     t.comment(await readFile(logFile, 'utf8'));
     t.equal(code, 0);

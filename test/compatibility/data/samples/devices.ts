@@ -1,8 +1,6 @@
 /** Devices, their reports, gateways and kills. */
-import { execFile } from 'node:child_process';
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 import { followKillList } from '#client/gateway.js';
 import {
   RELEASE_0_1,
@@ -12,6 +10,7 @@ import {
   RELEASE_1_5,
 } from '#test/apps/server/fixtures/released-build.js';
 import { matches } from '#test/fixtures/match.js';
+import { mustRun } from '#test/fixtures/programs/child.js';
 import { ADMIN_TOKEN } from '#test/fixtures/programs/halo-server.js';
 import { type Sample, WHY } from '../site.js';
 
@@ -119,7 +118,7 @@ export const profiles: Sample = {
     const { token } = await site.must('POST', '/enrollment-tokens', { user: 'wes' });
     writeFileSync(join(home, 'token'), token);
     const halod = (...args: string[]) =>
-      promisify(execFile)(process.execPath, [site.release.program('halod'), ...args], {
+      mustRun(process.execPath, [site.release.program('halod'), ...args], {
         cwd: home,
         env: { HOME: home },
       });

@@ -1,15 +1,15 @@
 /** The budget and the encrypted pairs of `halo-shadow`, which shares a database with the server. */
-import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { RELEASE_BEFORE_BINDINGS } from '#test/apps/server/fixtures/released-build.js';
 import { completing, openProvider } from '#test/fixtures/mocks/provider.js';
+import { runSync } from '#test/fixtures/programs/child.js';
 import { eventually } from '#test/fixtures/programs/halo-server.js';
 import { programPath } from '#test/fixtures/programs/new-setup.js';
 import { installShadow, sendJob, shadowBudgetOf } from '#test/fixtures/programs/shadow-workers.js';
 import { type Sample, WITHIN_MS } from '../site.js';
 
 function output(program: string, args: readonly string[], input = ''): string {
-  return spawnSync(process.execPath, [program, ...args], { input, encoding: 'utf8' }).stdout;
+  return runSync(process.execPath, [program, ...args], { input }).out;
 }
 
 export const shadowTraffic: Sample = {
