@@ -408,6 +408,19 @@ const tests: RuleExamples[] = [
     good: [[testFile('function call() { socket.setTimeout(1_000); }')]],
   },
   {
+    rule: 'child-processes',
+    bad: [
+      [testFile("import { spawn } from 'node:child_process';")],
+      [testFile("import { execFile } from 'child_process';", 'test/fixtures/example.ts')],
+      [testFile("const { spawnSync } = await import('node:child_process');")],
+    ],
+    good: [
+      [testFile("import { spawn } from 'node:child_process';", 'test/fixtures/programs/child.ts')],
+      [testFile("import { spawn } from 'node:child_process';", 'load/example.ts')],
+      [testFile('const script = `import { spawn } from "node:child_process";`;')],
+    ],
+  },
+  {
     rule: 'unique-test-names',
     bad: [
       [testFile("t.test('it is refused', f);\nt.test('it is refused', f);")],

@@ -1,4 +1,4 @@
-/** House rules about tests: unique names, exact assertions, awaited properties, no timeouts. */
+/** House rules about tests: names, assertions, properties, timeouts and child processes. */
 import * as ts from 'typescript-native/ast';
 import { importsOf } from './imports.js';
 import {
@@ -178,11 +178,36 @@ const awaitedProperties: UnitRule = {
   },
 };
 
+const CHILD_FIXTURE = 'test/fixtures/programs/child.ts';
+const MAY_SPAWN = [
+  CHILD_FIXTURE,
+  // The runner supervises the test processes themselves.
+  'test/run.ts',
+  'test/runner/',
+  // This program is copied into a guest machine, without the fixture.
+  'test/deploy/machine/guest/agent.ts',
+  // This test passes Node's `spawnSync` to the code under test, and starts nothing itself.
+  'test/apps/halod/node-finder.test.ts',
+];
+
+/** Private code for starting and stopping programs repeats the races that the fixture handles. */
+const childProcesses: UnitRule = {
+  name: 'child-processes',
+  check: (unit) => {
+    const { path } = unit;
+    if (!path.startsWith('test/') || MAY_SPAWN.some((start) => path.startsWith(start))) return [];
+    return importsOf(unit)
+      .filter(({ library = '' }) => /^(node:)?child_process$/.test(library))
+      .map(({ line }) => ({ path, line, message: `start programs through ${CHILD_FIXTURE}` }));
+  },
+};
+
 export const testNameRules: readonly UnitRule[] = [
   noFileTimeouts,
   exactMatches,
   strictEquality,
   awaitedProperties,
+  childProcesses,
 ];
 
 export const testNameTreeRules: readonly TreeRule[] = [uniqueTestNames];
