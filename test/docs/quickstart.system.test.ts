@@ -54,14 +54,14 @@ function withPrograms(): NodeJS.ProcessEnv {
 }
 
 /** Starts a program and waits until it prints the given text. */
-async function startUntil(t: Test, args: string[], cwd: string, readyText: string): Promise<Child> {
+async function startUntil(t: Test, args: string[], cwd: string, ready: RegExp): Promise<Child> {
   const [program = '', ...rest] = args;
   const child = start(t, program, rest, {
     cwd,
     env: withPrograms(),
     stdio: ['ignore', 'pipe', 'pipe'],
   });
-  await child.printed(new RegExp(RegExp.escape(readyText)));
+  await child.printed(ready, READY_WITHIN_MS);
   return child;
 }
 
@@ -78,7 +78,7 @@ t.test(
     const program = join(COMPILED, 'src/cli/halo-server.js');
     const listen = ['--listen', '127.0.0.1:0'];
     const args = ['node', program, 'serve', '--dev', ...listen, '--policy-dir', 'policy'];
-    const server = await startUntil(t, args, cwd, 'Stop with Ctrl-C');
+    const server = await startUntil(t, args, cwd, /Stop with Ctrl-C/);
     const url = /address: +(\S+)/.exec(server.output)?.[1] ?? '';
     const ran = await mustRun('sh', ['-ec', calling], { cwd, env: { ...env, HALO_URL: url } });
     t.equal(normalized(ran), normalized(printed[1] ?? ''));
@@ -102,7 +102,7 @@ t.test(
     const cwd = t.testdir({});
     const program = join(COMPILED, 'src/cli/halo-server.js');
     const args = ['node', program, 'serve', '--dev', '--listen', '127.0.0.1:0'];
-    const server = await startUntil(t, args, cwd, 'Stop with Ctrl-C');
+    const server = await startUntil(t, args, cwd, /Stop with Ctrl-C/);
     const url = /address: +(\S+)/.exec(server.output)?.[1] ?? '';
     const { commands, printed } = blocksOf('Enroll and revoke a device');
     t.match(commands[0], /^HALO=http:\/\/127\.0\.0\.1:8080$/m);
@@ -133,7 +133,7 @@ t.test('the first commands of the exercises print what they show', async (t) => 
   const cwd = t.testdir({});
   const program = join(COMPILED, 'src/cli/halo-server.js');
   const args = ['node', program, 'serve', '--dev', '--listen', '127.0.0.1:0'];
-  const server = await startUntil(t, args, cwd, 'Stop with Ctrl-C');
+  const server = await startUntil(t, args, cwd, /Stop with Ctrl-C/);
   const env = { ...withPrograms(), HALO_URL: /address: +(\S+)/.exec(server.output)?.[1] ?? '' };
   const { commands, printed } = blocksOf('Run your own server');
   const [starting, killing = ''] = commands;
@@ -162,7 +162,7 @@ t.test(
       '--listen',
       '127.0.0.1:0',
     ];
-    const demo = await startUntil(t, args, t.testdir({}), 'Stop with Ctrl-C');
+    const demo = await startUntil(t, args, t.testdir({}), /Stop with Ctrl-C/);
     const { commands: all, printed } = blocksOf('Try the demo');
     const [starting, ...commands] = all;
     t.equal(starting, 'npm ci && npm run demo\n');
@@ -184,7 +184,7 @@ t.test(
 
 t.test('a kill on one replica of dev:cluster reaches the other, as documented', async (t) => {
   const args = ['node', join(COMPILED, 'load/dev-cluster.js')];
-  const cluster = await startUntil(t, args, t.testdir({}), 'Press Ctrl-C to stop everything.');
+  const cluster = await startUntil(t, args, t.testdir({}), /Press Ctrl-C to stop everything\./);
   const files = /\S+halos-dev-cluster-\w+/.exec(cluster.output)?.[0] ?? '';
   const { commands, printed } = blocksOf('Propagate a kill across replicas');
   const places = /^ *ONE=.*$/m.exec(cluster.output)?.[0] ?? '';
@@ -192,7 +192,7 @@ t.test('a kill on one replica of dev:cluster reaches the other, as documented', 
   const [announced = '', killed = '', watchOutput = ''] = printed;
   matches(t, normalized(cluster.output), containing(normalized(announced)));
   const exec = watching.replace(/^halo/m, 'exec halo');
-  const watch = await startUntil(t, ['sh', '-ec', exec], t.testdir({}), 'current as of');
+  const watch = await startUntil(t, ['sh', '-ec', exec], t.testdir({}), /current as of/);
   const { code, out, err } = await run('sh', ['-ec', killing], { env: withPrograms() });
   t.equal(code, 0);
   t.equal(err, '');
