@@ -1,6 +1,6 @@
 /**
- * Reviews one provider's listing in a price download, for `download-review.ts`. The listing is first
- * checked as a whole, for being outdated. Then each model is checked for doubts. A doubt is a
+ * Reviews one provider's listing in a price download, for `download-review.ts`. The listing is
+ * first checked as a whole, for being outdated. Then each model is checked for doubts. A doubt is a
  * sentence that says why the model is skipped.
  */
 import { isDeepStrictEqual } from 'node:util';
@@ -154,9 +154,9 @@ export class ListingReview {
   }
 
   /**
-   * Removes each changed model whose name-matching rule would also capture other models, and returns
-   * the doubts. The first rule that matches wins, so removing one can expose another, and the check
-   * repeats until none is left.
+   * Removes each changed model whose name-matching rule would also capture other models, and
+   * returns the doubts. The first rule that matches wins, so removing one can expose another, and
+   * the check repeats until none is left.
    */
   private removeBroadRules(changed: Map<string, ModelInfo>): string[] {
     const { listing } = this;

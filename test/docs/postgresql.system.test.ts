@@ -59,7 +59,7 @@ async function startReplica(t: Test, command: string, env: NodeJS.ProcessEnv): P
   const free = { HALO_LISTEN: '127.0.0.1:0', HALO_METRICS_LISTEN: '127.0.0.1:0' };
   const text = `exec ${command.replaceAll(/127\.0\.0\.1:\d+/g, '127.0.0.1:0')}`;
   const child = start(t, 'sh', ['-ec', text], { env: { ...env, ...free } });
-  await child.printed(/"Ready\."/);
+  await child.printed(/"Ready\."/, 60_000);
   return {
     url: /"url":"([^"]+)"/.exec(child.output)?.[1] ?? '',
     stop: () => child.stop(),

@@ -88,7 +88,7 @@ export async function runJob(job: Job, options: JobOptions): Promise<JobResult> 
   };
 }
 
-/** The programs that the process starts inherit this. Linux also has a priority for each session. */
+/** The process's children inherit its priority. Linux has another one for each session. */
 function lowerPriority(pid: number): void {
   try {
     setPriority(pid, NICENESS_BESIDE_TIMED);

@@ -44,7 +44,7 @@ import { CallError, ServerClient, serverUrl } from './server-client.js';
 import { installService, uninstallService } from './service.js';
 import { SETUP_OPTIONS, setupCommand } from './setup/command.js';
 import type { DeviceContext } from './setup/installations.js';
-import { runUsageHelper } from './setup/usage/headers.js';
+import { prepareUsageReporting } from './setup/usage/headers.js';
 import { LockedError } from './state.js';
 import { hasProblems, readStatus, statusText } from './status/status.js';
 import { UPDATE_OPTIONS, updateCommand } from './update/command.js';
@@ -303,7 +303,7 @@ async function statusCommand(given: Given, console: Console, host: Host): Promis
 async function tokenCommand(given: Given, console: Console, host: Host): Promise<number> {
   if (given.on('usage')) {
     const context = { state: stateOf(given, host), environment: console.environment, host };
-    const headers = await runUsageHelper(await deviceOf(given, console, host), context);
+    const headers = await prepareUsageReporting(await deviceOf(given, console, host), context);
     console.out(`${JSON.stringify(headers)}\n`);
     return EXIT_DONE;
   }

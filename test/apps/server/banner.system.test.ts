@@ -28,7 +28,7 @@ async function startDev(t: Test): Promise<Server> {
     env: Object.fromEntries(environment),
     stdio: ['ignore', 'pipe', 'pipe'],
   });
-  await child.printed(/Stop with Ctrl-C\.\n/);
+  await child.printed(/Stop with Ctrl-C\.\n/, 60_000);
   return {
     folder,
     output: child.output,

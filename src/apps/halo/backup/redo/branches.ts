@@ -45,7 +45,7 @@ export function lacks({ pieces }: Branch, { seq, hash }: Omit<KeptRecord, 'time'
   return fingerprint !== undefined && fingerprint !== fingerprintOf(hash);
 }
 
-/** What lies before a piece: another piece, or the fork. `gap` describes what is missing between. */
+/** What lies before a piece: another piece, or the fork. `gap` describes any missing records. */
 type Step = { readonly gap?: string } & (
   | { readonly piece: Piece }
   | { readonly forkSeq: number; readonly isForeign?: boolean }

@@ -21,7 +21,7 @@ const REMAINING_MS_MIN = HOUR_MS;
 const ATTEMPT_MS = 1_000;
 
 /** Returns the headers to print. It may renew the token, and saves what upkeep cannot see. */
-export async function runUsageHelper(
+export async function prepareUsageReporting(
   device: Device,
   context: DeviceContext,
 ): Promise<Record<string, string>> {
