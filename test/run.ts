@@ -53,8 +53,8 @@ const FILE_TIMEOUT_SECONDS = Number(
   process.env['TAP_TIMEOUT'] ?? Math.max(...names.map((name) => TIMEOUT_SECONDS[suiteOf(name)])),
 );
 
-/** Enough for four concurrent files, each with several replicas. */
-const SHARED_CONNECTIONS_MAX = 400;
+/** Enough for the nine files that can run at once, each with several replicas. */
+const SHARED_CONNECTIONS_MAX = 900;
 /** Its databases live for seconds, so vacuuming them is wasted work. */
 const SHARED_OPTIONS = { maxConnections: SHARED_CONNECTIONS_MAX, settings: ['autovacuum = off'] };
 // If the shared server cannot start, each file that needs one starts its own and reports the error.

@@ -56,13 +56,16 @@ export function reviewDownload(source: unknown, basis: ReviewBasis): ReviewedPri
       invalidIds.add(modelId);
     });
     const listed = new Set(listing?.models.map((model) => model.id));
+    // A new source drops the models that it lacks, and the usual one keeps their previous prices.
     const retained = previous.filter((model) => !basis.isNewSource || listed.has(model.id));
     if (listing === undefined) return retained;
     const review = new ListingReview(listing, known);
     review.requireCurrent(invalidIds);
     const { changed, unchanged, doubts } = review.verdict();
     skipped.push(...doubts);
-    const skippedOrMissing = retained.filter(({ id }) => !changed.has(id) && !unchanged.has(id));
+    const skippedOrMissing = retained.filter(
+      (model) => !changed.has(model.id) && !unchanged.has(model.id),
+    );
     return [...changed.values(), ...skippedOrMissing];
   };
 
@@ -71,6 +74,7 @@ export function reviewDownload(source: unknown, basis: ReviewBasis): ReviewedPri
     try {
       return { id, models: acceptedModels(id, previous) };
     } catch (error) {
+      // The provider keeps its previous prices, unless no download is usable without it.
       if (REQUIRED_PROVIDERS.includes(id)) throw error;
       skipped.push(`${id}: ${(error as Error).message}`);
       return { id, models: previous };

@@ -52,7 +52,7 @@ export class ListingReview {
   ) {
     this.after = known.installed.withDownload([listing]);
     this.families = new ModelFamilies(known.installed.models(listing.id));
-    this.seemsNewer = hasGrown(listing, known);
+    this.seemsNewer = seemsNewer(listing, known);
   }
 
   /**
@@ -177,7 +177,7 @@ export class ListingReview {
  * Returns whether the listing adds at least as many models as it lacks. The data has no date, but
  * catalogs grow. A renamed model counts once on each side.
  */
-function hasGrown({ id, models }: Listing, { installed, now }: KnownPrices): boolean {
+function seemsNewer({ id, models }: Listing, { installed, now }: KnownPrices): boolean {
   const known = new Set(installed.ids(id));
   const listed = new Set(models.map((model) => model.id));
   const added = listed.difference(known).size;

@@ -93,8 +93,10 @@ function lowerPriority(pid: number): void {
   try {
     setPriority(pid, NICENESS_BESIDE_TIMED);
     writeFileSync(`/proc/${pid}/autogroup`, String(NICENESS_BESIDE_TIMED));
-  } catch {
-    // The whole run already has a lower priority, or this system does not schedule by session.
+  } catch (error) {
+    // An ordinary user may change ten sessions a second. Otherwise, the whole run already has a
+    // lower priority, or this system does not schedule by session.
+    if ((error as NodeJS.ErrnoException).code === 'EAGAIN') setTimeout(lowerPriority, 100, pid);
   }
 }
 

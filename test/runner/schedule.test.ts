@@ -11,7 +11,7 @@ async function lanesAtStarts(lanes: readonly Job['lane'][], isIdle: boolean): Pr
   const starts: string[][] = [];
   await runJobs(jobs, {
     processes: 2,
-    hasIdleCore: () => setImmediate(isIdle),
+    hasSpareCpu: () => setImmediate(isIdle),
     run: async (job) => {
       starts.push([...running.add(job)].map(({ lane }) => lane));
       for (let turn = 0; turn < 20; turn++) await setImmediate();

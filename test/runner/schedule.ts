@@ -1,5 +1,5 @@
 /** Decides when each job starts, so that no core is idle and no job is starved. */
-import { cpus } from 'node:os';
+import { availableParallelism, cpus } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Job } from './jobs.js';
 
@@ -15,7 +15,7 @@ export interface Schedule {
   readonly processes: number;
   run(job: Job): Promise<void>;
   /** Observes the machine for a moment. */
-  hasIdleCore?(): Promise<boolean>;
+  hasSpareCpu?(): Promise<boolean>;
 }
 
 export async function runJobs(jobs: readonly Job[], schedule: Schedule): Promise<void> {
@@ -28,12 +28,12 @@ export async function runJobs(jobs: readonly Job[], schedule: Schedule): Promise
 }
 
 async function runTogether(jobs: readonly Job[], schedule: Schedule): Promise<void> {
-  const { processes, hasIdleCore = sampleIdleTime } = schedule;
+  const { processes, hasSpareCpu = sampleIdleTime } = schedule;
   const running = new Set<Promise<void>>();
   const untilThereIsRoom = async (): Promise<void> => {
     while (running.size >= processes) {
       const mayGrow = running.size < PROCESSES_MULTIPLE_MAX * processes;
-      if ((await Promise.race([...running, ...(mayGrow ? [hasIdleCore()] : [])])) === true) return;
+      if ((await Promise.race([...running, ...(mayGrow ? [hasSpareCpu()] : [])])) === true) return;
     }
   };
   for (const job of jobs) {
@@ -48,5 +48,9 @@ async function sampleIdleTime(): Promise<boolean> {
   const idleMs = (): number => cpus().reduce((sum, { times }) => sum + times.idle, 0);
   const before = idleMs();
   await sleep(SAMPLE_MS);
-  return idleMs() - before >= IDLE_SHARE_MIN * SAMPLE_MS * cpus().length;
+  const cores = cpus().length;
+  // In a container with a CPU limit, the machine's idle time is not available to this run.
+  return (
+    availableParallelism() === cores && idleMs() - before >= IDLE_SHARE_MIN * SAMPLE_MS * cores
+  );
 }

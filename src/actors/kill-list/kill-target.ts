@@ -128,7 +128,7 @@ async function capitalizedNamesake(id: string): Promise<string | undefined> {
   return builtInActionOf(name) === undefined ? undefined : name;
 }
 
-/** Whether the server lacks the device. Other errors, even a 404, must not prevent a kill. */
+/** Whether the server lacks the device. No other error, such as a proxy's 404, prevents a kill. */
 async function isUnknownDevice(api: Api, id: string): Promise<boolean> {
   try {
     await api.call('GET /api/v1/devices/{id}', { path: { id } });

@@ -52,13 +52,16 @@ function hasEffect(
  * change at different times, so a raise that is newer than this replica's budgets is left alone.
  */
 export function outdatedRaises(
-  { raises }: RequestsState,
+  { raises, byId, granted }: RequestsState,
   teamBudgets: TeamBudgets,
   nowMs: number,
 ): GrantedRaise[] {
   const { known } = teamBudgets;
   const loadedAtMs = teamBudgets.loadedAtMs(known, nowMs);
-  return [...raises.bySlot.values()].filter(({ budget: name, measure, atMs }) => {
+  return [...raises.bySlot.values()].filter(({ request: id, budget: name, measure, atMs }) => {
+    // Only a granted request can be ended. Any other raise would stay due forever.
+    const request = byId.get(id);
+    if (request === undefined || !granted.has(request)) return false;
     const budget = known.get(name);
     return atMs <= loadedAtMs && (budget === undefined || measureOf(budget) !== measure);
   });

@@ -1,4 +1,4 @@
-/** Holds reports for the server in memory, and sends them in order until each gets a verdict. */
+/** Holds reports for the server in memory, and sends them in order until they are settled. */
 import {
   type CallResult,
   mayBlameToken,
@@ -33,7 +33,7 @@ export class ReportQueue<Report, Response> {
     private readonly clock: Clock,
   ) {}
 
-  /** The reports without a verdict, including those that are being sent. */
+  /** The reports that are not settled, including those that are being sent. */
   get waiting(): readonly Report[] {
     return this.reports;
   }

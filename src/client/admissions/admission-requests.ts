@@ -110,7 +110,7 @@ function failed(outcome: Rejected | Unavailable): Attempt {
   if (outcome.isAway) {
     const result =
       outcome.status === 404
-        ? notAdmitted('server_outdated', `The server lacks ${OPERATION}. Upgrade it first.`, true)
+        ? notAdmitted('server_outdated', `The server or a proxy lacks ${OPERATION}.`, true)
         : notAdmitted('unavailable', `No server responded (${outcome.reason}).`, true);
     const { isInDoubt, isOverloaded, isStoreFull, status } = outcome;
     return { result, isInDoubt, isOverloaded, isReplicaDown: status >= 502 && !isStoreFull };

@@ -29,7 +29,7 @@ export interface RequestSpelling {
   entityWarning(uid: EntityUid, isGroup: boolean, use: LiteralUse): string | undefined;
   contextWarning(literal: ContextLiteral, use: LiteralUse): string | undefined;
   /** Whether the file's literals are known to get no `contextWarning`, which is slow. */
-  isKnownToBeSound?(file: PolicyFile): boolean;
+  skipsContextWarnings?(file: PolicyFile): boolean;
   /** Whether the entity's or the literal's warning is certain, and not a guess. */
   neverHasEntity(uid: EntityUid, use: LiteralUse): boolean;
   neverHasLiteral(literal: ContextLiteral, use: LiteralUse): boolean;

@@ -46,7 +46,7 @@ export function spellingIssues(
   for (const policy of policies) {
     const rule = policy.json;
     const checked = { rule, actions: ruleActions.of(rule), schema, declares };
-    const checksContext = spelling !== undefined && !spelling.isKnownToBeSound?.(policy.file);
+    const checksContext = spelling !== undefined && !spelling.skipsContextWarnings?.(policy.file);
     const messages = [
       ...entityMistakes(checked, declared, spelling),
       ...valueMistakes(schema, rule),

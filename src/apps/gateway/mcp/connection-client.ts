@@ -63,7 +63,7 @@ export class ConnectionClient {
 function admissionOf(outcome: CallResult<ResponseOf<typeof OPERATION>>): ConnectionAdmission {
   if (outcome.isAway) {
     return outcome.status === 404
-      ? notAdmitted('server_outdated', 'Upgrade the server to use auth: user.', true)
+      ? notAdmitted('server_outdated', `The server or a proxy lacks ${OPERATION}.`, true)
       : notAdmitted('unavailable', `No server responded (${outcome.reason}).`, true);
   }
   if (outcome.isOk) return outcome.body as ConnectionAdmission;

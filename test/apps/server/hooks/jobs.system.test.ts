@@ -226,7 +226,7 @@ t.test('a job’s report and the filter have only its own calls', async (t) => {
     const call = { requestId: `r${at}`, at: new Date().toISOString(), agent: 'builder' };
     return { ...call, kind: 'model', outcome: 'ok', ...one };
   });
-  const body = { batchId: 'costs', hasRuns: true, records };
+  const body = { batchId: 'costs', records };
   await server.call('POST', '/api/v1/calls', { token, body });
   const job = { token: await tokenOfRun('30', { check_run_id: '1' }) };
   matches(t, (await server.call('GET', '/api/v1/hooks/run', job)).json.report, {
@@ -251,7 +251,7 @@ t.test('a job’s report has every outcome with which a gateway stops a call', a
       const call = { requestId: `stop-${job}-${index}`, at: new Date().toISOString() };
       return { ...call, ...called, agent: 'builder', outcome, run };
     });
-    const body = { batchId: `stops-${job}`, hasRuns: true, records };
+    const body = { batchId: `stops-${job}`, records };
     await server.call('POST', '/api/v1/calls', { token, body });
     const own = { token: await tokenOfRun('31', { check_run_id: run.job }) };
     const { stoppedBy, denials } = (await server.call('GET', '/api/v1/hooks/run', own)).json.report;

@@ -80,7 +80,7 @@ function suggestionsOf(
 }
 
 interface TargetLookup {
-  /** Whether Halos has seen the target. Undefined until the lookup succeeds or returns 404. */
+  /** Whether Halos has seen the target. Undefined until the lookup succeeds. */
   readonly isKnown: boolean | undefined;
   readonly fact?: string | VNode | undefined;
   /** The ID of a device, which may have been found by its name. */
@@ -103,8 +103,8 @@ export function useTargetLookup({ kind, id }: Target, suggestion?: string): Targ
     (typeof lookups)[Kind]['response']
   >;
   const lookup = kind === 'user' || kind === 'team' || kind === 'device' ? kind : 'other';
-  const { data, error } = useResource<unknown>(id === '' ? undefined : lookups[lookup], 0);
-  if (data === undefined) return { isKnown: error?.status === 404 ? false : undefined };
+  const { data } = useResource<unknown>(id === '' ? undefined : lookups[lookup], 0);
+  if (data === undefined) return { isKnown: undefined };
   if (kind === 'device') {
     const [device, other] = (data as LookupResponse<'device'>).items;
     if (device === undefined || other !== undefined) return { isKnown: device !== undefined };

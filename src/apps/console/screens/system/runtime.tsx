@@ -67,7 +67,7 @@ export function Runtime({ replicas }: { readonly replicas: Resource<ReplicaList>
         label="Actors"
         columns={COLUMNS}
         keyOf={({ name }) => name}
-        empty={<Empty title="This replica’s version does not report its actors" />}
+        empty={<Empty title="This replica reports no actors" />}
       />
     </Card>
   );

@@ -37,6 +37,7 @@ export class StoredOwners {
   /** By owner and ID: true if it is theirs, and false if it has no owner. */
   private readonly usable = new RecentMap<string, boolean>(RESULTS_KEPT);
   private isDropping = false;
+  private hasLoggedMissingRoute = false;
 
   constructor(private readonly options: StoredOwnersOptions) {
     const { calls, clock, log } = options;
@@ -111,6 +112,7 @@ export class StoredOwners {
         },
       );
       // Even a 404 is an outage: it can come from a proxy, while the server knows the owners.
+      if (result.status === 404) this.logMissingRoute();
       if (result.isAway || !result.isOk) return 'unavailable';
       for (const [at, id] of batch.entries()) {
         const found = result.body.owners[at];
@@ -119,6 +121,13 @@ export class StoredOwners {
       }
     }
     return undefined;
+  }
+
+  private logMissingRoute(): void {
+    if (this.hasLoggedMissingRoute) return;
+    this.hasLoggedMissingRoute = true;
+    const message = 'A lookup of stored IDs got 404. A proxy must pass /api/v1/stored-ids/lookups.';
+    this.options.log.error({}, message);
   }
 }
 

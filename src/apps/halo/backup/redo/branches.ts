@@ -8,8 +8,8 @@
  * tell them apart. A branch is put together from the runs (`runs.ts`) of all sources.
  */
 import type { ReadRecord } from '#audit/verifier/record-line.js';
+import type { KeptHistory } from './kept-history.js';
 import type { KeptRecord } from './kept-log.js';
-import type { KeptRecords } from './kept-records.js';
 import {
   eventsIn,
   fingerprintAt,
@@ -54,7 +54,7 @@ type Step = { readonly gap?: string } & (
 export class Branches {
   /** `runs` are those of all sources, and `signedRuns` the signed ones, newest first. */
   constructor(
-    private readonly kept: KeptRecords,
+    private readonly keptHistory: KeptHistory,
     private readonly runs: readonly Run[],
     private readonly signedRuns: readonly Run[],
   ) {}
@@ -74,10 +74,11 @@ export class Branches {
   }
 
   private async stepBack(piece: Piece, end: Run): Promise<Step> {
-    const forkSeq = await this.kept.lastIn(piece);
+    const forkSeq = await this.keptHistory.lastIn(piece);
     if (forkSeq !== undefined) return { forkSeq };
     const { first } = piece.run;
-    const { knownFrom } = this.kept;
+    const { knownFrom } = this.keptHistory;
+    // The fork is among kept records whose hashes no source has.
     if (knownFrom > 0 && first.seq <= knownFrom + 1) {
       const gap =
         `${end.source.name} cannot be compared with the restored audit log, because no source ` +
@@ -93,10 +94,10 @@ export class Branches {
   private async stepOverGap(next: ReadRecord): Promise<Step> {
     for (const run of this.signedRuns) {
       const last = { seq: run.last.seq, time: timeOf(run.last) };
-      if (last.seq < next.seq && last.time <= timeOf(next) && (await this.kept.isLost(run)))
+      if (last.seq < next.seq && last.time <= timeOf(next) && (await this.keptHistory.isLost(run)))
         return { piece: { run, toSeq: last.seq }, gap: gapText(last, next) };
     }
-    const last = await this.kept.lastBefore(next);
+    const last = await this.keptHistory.lastBefore(next);
     return { forkSeq: last?.seq ?? next.seq - 1, gap: gapText(last, next) };
   }
 }

@@ -22,8 +22,8 @@ import type { PublishedCheckpoint } from '#storage/published-checkpoints.js';
 import { isRepeat } from '#storage/writes/redo.js';
 import { type Branch, Branches, lacks } from './branches.js';
 import { changesOf, enteredEpoch, KIND_RETIRED, textAt } from './changes.js';
+import { KeptHistory } from './kept-history.js';
 import type { KeptLog } from './kept-log.js';
-import { KeptRecords } from './kept-records.js';
 import {
   fingerprintAt,
   type ReadSource,
@@ -114,7 +114,7 @@ function lostCheckpointOf({ data }: Fields): PublishedCheckpoint {
 
 /** One evaluation of the sources that have been read so far. */
 class HistorySearch {
-  private readonly keptRecords: KeptRecords;
+  private readonly keptHistory: KeptHistory;
   private readonly branches: Branches;
   /** The signed runs, newest first. */
   private readonly signedRuns: Run[] = [];
@@ -140,8 +140,8 @@ class HistorySearch {
         other.last.seq - one.last.seq ||
         Number(isRelied(other.source)) - Number(isRelied(one.source)),
     );
-    this.keptRecords = new KeptRecords(kept, runs);
-    this.branches = new Branches(this.keptRecords, runs, this.signedRuns);
+    this.keptHistory = new KeptHistory(kept, runs);
+    this.branches = new Branches(this.keptHistory, runs, this.signedRuns);
   }
 
   /**
@@ -157,7 +157,7 @@ class HistorySearch {
     // If the restored server already runs, the newest runs can be its own, which it has written to
     // its audit sink since. So prefer the runs that the kept log lacks.
     for (const run of this.kept.isServing ? this.signedRuns : []) {
-      if (await this.keptRecords.isLost(run)) preferred.push(run);
+      if (await this.keptHistory.isLost(run)) preferred.push(run);
     }
     const others = this.signedRuns.filter(({ source }) => !this.kept.isServing || isRelied(source));
     for (const run of [...preferred, ...others]) {
@@ -174,7 +174,7 @@ class HistorySearch {
   async finish(latest: Branch | undefined, published?: PublishedCheckpoint): Promise<LostHistory> {
     const abandoned = await this.abandoned(latest);
     const forks = [latest ?? [], abandoned].flat().map(({ forkSeq }) => forkSeq);
-    const keptEvents = await this.keptRecords.eventsAfter(Math.min(this.kept.head.seq, ...forks));
+    const keptEvents = await this.keptHistory.eventsAfter(Math.min(this.kept.head.seq, ...forks));
     for (const gap of latest?.gaps ?? []) this.doubts.add(gap);
     this.checkSources(latest);
     if (latest !== undefined) await this.checkEnd(latest, keptEvents, published);
@@ -200,7 +200,7 @@ class HistorySearch {
     for (const run of this.signedRuns) {
       const { seq } = run.last;
       const isCovered = traced.some((one) => fingerprintAt(one, seq) === fingerprintAt(run, seq));
-      if (isCovered || !(await this.keptRecords.isLost(run))) continue;
+      if (isCovered || !(await this.keptHistory.isLost(run))) continue;
       traced.push(run);
       const branch = await this.branches.trace(run);
       if (branch.isForeign) this.doubtUnusableRun(run, 'is from another audit log');

@@ -20,7 +20,7 @@ const REMAINING_MS_MIN = HOUR_MS;
  */
 const ATTEMPT_MS = 1_000;
 
-/** Returns the headers to print. It may renew the token, and saves what upkeep cannot see. */
+/** Returns the headers to print. It also saves the session's variable, and may renew the token. */
 export async function prepareUsageReporting(
   device: Device,
   context: DeviceContext,

@@ -15,7 +15,7 @@ import {
   timeOf,
 } from './runs.js';
 
-export class KeptRecords {
+export class KeptHistory {
   /** The oldest kept record whose hash is known. It is 0 unless an archive is missing. */
   readonly knownFrom: number;
   /** The kept records up to `log.oldest`, newest first. */
