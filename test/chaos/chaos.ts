@@ -1,3 +1,4 @@
+/** Runs rounds of scenarios under load, and checks the guarantees. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';

@@ -1,3 +1,4 @@
+/** The spool preserves reported usage however a gateway exits. */
 import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';

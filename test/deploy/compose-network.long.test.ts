@@ -1,3 +1,7 @@
+/**
+ * The commands, variables and addresses of `compose.yaml`, without Docker: each container is a
+ * process in a network namespace of its own, on a bridge in this test's namespace.
+ */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';

@@ -1,6 +1,6 @@
 /**
- * Failed attempts through the bundled nginx configuration. It is timed: if the shared counter takes
- * over 300 ms, each replica counts separately.
+ * Failed attempts through the bundled nginx configuration. This depends on real time: if the shared
+ * counter takes over 300 ms, each replica counts separately.
  */
 import t from 'tap';
 import { hasNginx, startNginx, visit } from '../fixtures/http/nginx.js';

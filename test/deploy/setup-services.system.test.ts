@@ -1,3 +1,4 @@
+/** The units and the Compose file of `halo init --domain`. Neither systemd nor Docker runs. */
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';

@@ -1,3 +1,4 @@
+/** Runs the example gateway and the commands from docs/integrations/gateway-sdk.md. */
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';

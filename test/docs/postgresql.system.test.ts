@@ -1,3 +1,7 @@
+/**
+ * Starts two replicas by running the SQL and commands of docs/operations/postgresql.md in order.
+ * Only addresses, ports and the secrets directory differ.
+ */
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';

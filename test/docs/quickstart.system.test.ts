@@ -1,3 +1,4 @@
+/** Runs the commands of the quickstart and of the exercises, and compares their output. */
 import { chmodSync, existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';

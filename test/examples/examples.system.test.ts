@@ -1,3 +1,4 @@
+/** Runs the programs in `examples` against a development server, with the manual's commands. */
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';

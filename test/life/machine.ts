@@ -1,3 +1,7 @@
+/**
+ * The company's machine: a scratch home, and a mount namespace in which its commands run. There, a
+ * test can mount disks and fill them without privileges, and they vanish with the test.
+ */
 import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

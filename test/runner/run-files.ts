@@ -74,6 +74,14 @@ function countTests(test: Test, counts: TestCounts): void {
   });
 }
 
+const firstEnvironment = { ...process.env };
+
+/** Libraries set variables too, which the programs of the next file must not inherit. */
+function restoreEnvironment(): void {
+  for (const name of Object.keys(process.env)) delete process.env[name];
+  Object.assign(process.env, firstEnvironment);
+}
+
 stopTrackingPromises(root);
 
 let before = { cpu: 0, wall: 0 };
@@ -85,6 +93,7 @@ for (const name of names) {
     root.hook.onDestroy?.();
     countTests(file, tests);
     redirectRoot(file);
+    restoreEnvironment();
     await import(`../${name}`);
   });
   await running;

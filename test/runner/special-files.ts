@@ -33,7 +33,6 @@ export const SLOWEST = [
 export const OWN_PROCESS = [
   'actors/sessions/memory',
   'apps/gateway/clouds/clouds.system',
-  'apps/gateway/sdks.system',
   'runtime/supervisor',
   'simulation/simulator',
   'storage/postgres-connection',

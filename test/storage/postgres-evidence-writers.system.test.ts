@@ -1,3 +1,4 @@
+/** Writers number events without gaps, and acknowledged events are chained once despite crashes. */
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import t, { type Test } from 'tap';

@@ -1,3 +1,4 @@
+/** A client that is paused while it holds a lock does not block the others. */
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';

@@ -1,3 +1,4 @@
+/** Budgets of three server processes on one PostgreSQL. Each test has subjects of its own. */
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { keepAlive } from '../../fixtures/keep-alive.js';

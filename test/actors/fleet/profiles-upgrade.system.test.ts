@@ -1,3 +1,4 @@
+/** Profiles with the server and the `halod` of the last release. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t from 'tap';

@@ -1,3 +1,8 @@
+/**
+ * Claude Code and Codex through a gateway, set up as in the guide. They are optional installs: set
+ * `CLAUDE_CODE_PROGRAM` and `CODEX_PROGRAM` to their paths. Each runs with an empty home
+ * directory, without telemetry or update checks, in a network namespace that has only loopback.
+ */
 import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';

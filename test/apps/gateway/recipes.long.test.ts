@@ -1,3 +1,7 @@
+/**
+ * The manual's recipes with the real llama.cpp and LiteLLM, at the manual's ports, in a network
+ * namespace that has only loopback.
+ */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';

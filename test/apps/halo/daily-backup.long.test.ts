@@ -1,3 +1,4 @@
+/** `halo backup --keep` beside a real `halo up`, and what the overview makes of it. */
 import {
   cpSync,
   mkdirSync,

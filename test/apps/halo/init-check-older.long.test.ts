@@ -30,6 +30,7 @@ testWithRelease(t, RELEASE_1_7, 'the changed defaults are reported', async (t, p
     /HALO_AUDIT_ARCHIVE_AFTER/,
     /^policy: \d+ starter rules? to update$/,
   ]);
+  await checkUpdate(t, setup);
 });
 
 testWithRelease(t, RELEASE_1_4, 'the faults of its services are reported', async (t, program) => {

@@ -10,7 +10,7 @@ import { checkUpdate, releasedSetup } from './fixtures/released-setup.js';
 testWithRelease(
   t,
   LAST_RELEASE,
-  'a setup is updated, and keeps its own rule',
+  'a setup needs no update, and keeps its own rule in one',
   async (t, program) => {
     const setup = releasedSetup(t, program);
     t.strictSame(await setup.steps(), []);

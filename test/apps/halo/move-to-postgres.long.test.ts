@@ -1,3 +1,4 @@
+/** `halo move-to-postgres` with a real `halo up`, and after each failure that it can meet. */
 import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';

@@ -1,3 +1,4 @@
+/** Commands whose output goes to a closed pipe, as with `| head -1`, or to a full disk. */
 import { once } from 'node:events';
 import { openSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,3 +1,7 @@
+/**
+ * Calls that `halod hook` stops: confirmations in the console and canceled approvals, on two
+ * replicas and beside the last release. Commands are only decided, never run.
+ */
 import { appendFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';

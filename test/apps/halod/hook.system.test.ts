@@ -1,3 +1,4 @@
+/** `halod hook` against two replicas on PostgreSQL. Commands are only decided, never run. */
 import { mkdirSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';

@@ -1,3 +1,4 @@
+/** `halod` on a Node that is too old. The hook's commands are only decided, never run. */
 import { once } from 'node:events';
 import {
   existsSync,

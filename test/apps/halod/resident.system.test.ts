@@ -1,3 +1,7 @@
+/**
+ * The hook's contract, with and without a resident process, and that process's failures. The server
+ * is scripted, and commands are never run.
+ */
 import {
   chmodSync,
   copyFileSync,

@@ -1,3 +1,4 @@
+/** `halod setup` and `halod status` on the starter setup, each test in a home of its own. */
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { Readable } from 'node:stream';

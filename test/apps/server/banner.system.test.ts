@@ -1,3 +1,4 @@
+/** The startup banner of `npm start`: its commands work as pasted. */
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';

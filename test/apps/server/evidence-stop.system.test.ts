@@ -1,6 +1,6 @@
 /**
- * When all replicas stop together, no audit event is left in the outbox. It is timed: a stopping
- * replica drains for only two seconds.
+ * When all replicas stop together, no audit event is left in the outbox. This depends on real time,
+ * because a stopping replica drains for only two seconds.
  */
 import t from 'tap';
 import { holdDrains } from '../../fixtures/postgres/drain-lock.js';

@@ -1,7 +1,7 @@
 /**
- * A blocked log, a hanging thread or a blocked startup must not delay a shutdown. It is timed: the
- * server exits only one second before its watchdog would kill it, and waits only half a second for
- * the reader of its log.
+ * A blocked log, a hanging thread or a blocked startup must not delay a shutdown. This depends on
+ * real time: the server exits only one second before its watchdog would kill it, and waits only
+ * half a second for the reader of its log.
  */
 import t from 'tap';
 import { startHaloCluster } from '../../fixtures/programs/halo-cluster.js';

@@ -1,4 +1,4 @@
-/** A worker's shutdown. It is timed: an aborted call has only half a second to settle. */
+/** A worker's shutdown, in which an aborted call has only half a second of real time to settle. */
 import { join } from 'node:path';
 import t from 'tap';
 import { runHaloShadow } from '#apps/shadow/commands/program.js';

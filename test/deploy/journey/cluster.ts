@@ -79,9 +79,9 @@ export class Cluster {
     const ready = this.endpoints.get(set.metadata.name)!;
     const program = ready.get(pod)!;
     ready.delete(pod);
-    const killer = setTimeout(() => program.stop('SIGKILL'), terminationGracePeriodSeconds * 1000);
-    await pause(Number(containers[0].lifecycle.preStop.exec.command[1]) * 1000);
-    return program.stop().finally(() => clearTimeout(killer));
+    const preStopMs = Number(containers[0].lifecycle.preStop.exec.command[1]) * 1000;
+    await pause(preStopMs);
+    return program.stop('SIGTERM', terminationGracePeriodSeconds * 1000 - preStopMs);
   }
 
   private all(kind: string): Manifest[] {

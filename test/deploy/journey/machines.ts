@@ -1,3 +1,4 @@
+/** A company's setup on machines behind its Caddyfile: as `halo up`, or as the systemd units. */
 import { appendFileSync, cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Test } from 'tap';

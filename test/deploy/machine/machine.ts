@@ -1,3 +1,4 @@
+/** An emulated Debian machine without a network device, from `build-system` and `pack-supplies`. */
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';

@@ -1,3 +1,4 @@
+/** Runs `journey.ts` under Wine, with the Windows builds of Node and PowerShell 7. */
 import {
   closeSync,
   copyFileSync,
@@ -71,7 +72,10 @@ async function startWine(t: Test): Promise<(t: Test, ...args: string[]) => Promi
 }
 
 const isInstalled = !!WINDOWS_NODE_PROGRAM && !!WINDOWS_PWSH_PROGRAM;
-if (requirePrograms(t, 'wine') && requireInstalled(t, 'Node and pwsh for Windows', isInstalled)) {
+if (
+  requirePrograms(t, 'wine', 'wineserver') &&
+  requireInstalled(t, 'Node and pwsh for Windows', isInstalled)
+) {
   const journey = await startWine(t);
   testWithRelease(t, RELEASE_1_1, 'the journey passes, and repairs an older setup', (t, server) =>
     journey(t, '--older', inWine(join(dirname(server), 'halod.js'))),
