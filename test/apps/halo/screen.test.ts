@@ -38,6 +38,15 @@ const NOT_FOUND = { status: 404, code: 'gateway_not_found', title: 'Gateway not 
 const RESPONSES: Record<string, unknown> = {
   '/api/v1/calls': { items: CALLS },
   '/api/v1/calls/reach': {},
+  '/api/v1/seat-usage': {
+    from: '2026-01-01',
+    to: '2026-01-02',
+    zone: 'UTC',
+    enabled: false,
+    items: [],
+    more: false,
+    total: { ...NO_SPEND, cacheWriteTokens: 0, cacheWrite1hTokens: 0, listMicrousd: 0 },
+  },
   '/api/v1/spend': {
     from: '2026-01-01',
     to: '2026-01-02',
