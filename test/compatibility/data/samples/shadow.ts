@@ -2,14 +2,15 @@
 import { join } from 'node:path';
 import { RELEASE_BEFORE_BINDINGS } from '#test/apps/server/fixtures/released-build.js';
 import { completing, openProvider } from '#test/fixtures/mocks/provider.js';
-import { runSync } from '#test/fixtures/programs/child.js';
+import { run } from '#test/fixtures/programs/child.js';
 import { eventually } from '#test/fixtures/programs/halo-server.js';
 import { programPath } from '#test/fixtures/programs/new-setup.js';
 import { installShadow, sendJob, shadowBudgetOf } from '#test/fixtures/programs/shadow-workers.js';
 import { type Sample, WITHIN_MS } from '../site.js';
 
-function output(program: string, args: readonly string[], input = ''): string {
-  return runSync(process.execPath, [program, ...args], { input }).out;
+/** Asynchronous, so that the test notices if the server closes an idle connection meanwhile. */
+async function output(program: string, args: readonly string[], input = ''): Promise<string> {
+  return (await run(process.execPath, [program, ...args], { input })).out;
 }
 
 export const shadowTraffic: Sample = {
@@ -24,12 +25,13 @@ export const shadowTraffic: Sample = {
     const { pairs } = await sendJob(worker, 'first');
     await eventually(async () => (await shadowBudgetOf(worker))[1] === 0, WITHIN_MS, 'the pair');
     await worker.stop();
-    const exported = output(released, ['export-pairs', ...storage]);
+    const exported = await output(released, ['export-pairs', ...storage]);
     return async (t) => {
       const current = programPath('halo-shadow');
       const decrypt = ['decrypt-pairs', '--pair-key-file', shadow.pairKeyFile];
-      const both = exported + output(current, ['export-pairs', ...storage]);
-      const decrypted = output(current, decrypt, both).match(/an answer that nobody may see/g);
+      const both = exported + (await output(current, ['export-pairs', ...storage]));
+      const text = await output(current, decrypt, both);
+      const decrypted = text.match(/an answer that nobody may see/g);
       t.equal(decrypted?.length, 2, 'the release’s export and a new one decrypt');
       const upgraded = await shadow.start(storage);
       t.strictSame((await sendJob(upgraded, 'first')).pairs, pairs, 'a job runs once');
