@@ -78,7 +78,7 @@ async function systemScreen(t: Test): Promise<void> {
   );
   t.strictSame(await tab.accessibilityFindings(), []);
   await page.getByLabel('Replica', { exact: true }).selectOption('rep_old');
-  await tab.sees('does not report its actors');
+  await tab.sees('reports no actors');
   t.strictSame(tab.faults, []);
   await tab.close();
 }

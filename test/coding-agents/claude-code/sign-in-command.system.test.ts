@@ -109,15 +109,13 @@ for (const shell of requirePrograms(t, 'curl', 'dash', 'bash', 'ps') ? ['dash', 
       'come from Halos': (response) => response.end('<html>\n{}'),
       curl: (response) => response.write('{', () => response.destroy()),
     };
-    const sites = [];
+    // The hooks run in turn, because each has only five seconds to load its CAs and connect.
+    const results = [];
     for (const respond of Object.values(responses)) {
-      sites.push(Object.assign(await start(t, shell), { respond }));
+      results.push(await Object.assign(await start(t, shell), { respond }).run());
     }
     const untrusted = await start(t, shell);
-    const results = await Promise.all([
-      ...sites.map((site) => site.run()),
-      untrusted.run({ NODE_EXTRA_CA_CERTS: join(untrusted.home, 'other.pem') }),
-    ]);
+    results.push(await untrusted.run({ NODE_EXTRA_CA_CERTS: join(untrusted.home, 'other.pem') }));
     matches(t, results, [...Object.keys(responses), 'certificate'].map(unchecked));
     t.strictSame(untrusted.received, [], 'an untrusted server gets nothing');
   });
