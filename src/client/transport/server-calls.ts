@@ -59,7 +59,7 @@ interface RequestOptions<Response> extends Partial<BodyCheck<Response>> {
   readonly withinMs: number;
   /** Whether a valid 2xx body reports an outage, so that a retry needs a new connection. */
   readonly reportsOutage?: (body: Response) => boolean;
-  /** A 404, from a proxy or an older server, counts as no response, so another server is tried. */
+  /** A 404, which can come from a proxy, counts as no response, so another server is tried. */
   readonly needsRoute?: boolean;
   readonly signal?: AbortSignal;
 }
