@@ -31,6 +31,10 @@ ${GENERATED}
 This page lists every command with its \`--help\` output. An option that many commands of a program share is described once, under the
 program, and each command only names it. For the options of the servers, see [Configuration](configuration.md).
 
+A duration has a unit: \`ms\`, \`s\`, \`min\`, \`h\` or \`d\`. \`m\` means minutes too, but a command rejects it where you could mean months, and
+shows what to write. For an option that can last several months, that applies to \`1m\` to \`12m\`, \`18m\`, \`24m\` and \`36m\`, and for the
+retention of the audit log to any number up to 1,216. For an option that can last 30 days, it applies only to \`1m\`.
+
 For shell completion, add \`eval "$(halo completion bash)"\` to \`~/.bashrc\`. For zsh, add \`eval "$(halo completion zsh)"\` to \`~/.zshrc\`, after
 \`compinit\`. For fish, add \`halo completion fish | source\` to \`config.fish\`.`;
 

@@ -29,8 +29,8 @@ const FOR: OptionSpec<'for'> = {
   value: 'TIME',
   help: 'Duration, such as 2h (default 1h, capped at the maximum)',
 };
-/** The bounds of `--for`. They are wide, because the server enforces each item's maximum. */
-const TIME_BOUNDS = { minMs: 1_000, maxMs: 365 * DAY_MS };
+/** The bounds of `--for`. They are wide, because the server caps a grant, at 30 days at most. */
+const TIME_BOUNDS = { minMs: 1_000, maxMs: 365 * DAY_MS, likelyMaxMs: 30 * DAY_MS };
 
 const LIST: CommandSpec = {
   usage: 'list',

@@ -3,8 +3,8 @@
  * fails much later. Each takes the option name as the user wrote it and throws `UsageError`. A
  * message repeats the value only if it cannot contain a secret.
  */
-import { durationMs, UNIT_MS } from '#runtime/time/duration.js';
-import { DAY_MS } from '#runtime/time/units.js';
+import { durationMs } from '#runtime/time/duration.js';
+import { DAY_MS, HOUR_MS, MINUTE_MS, SECOND_MS } from '#runtime/time/units.js';
 
 import ipaddr = require('ipaddr.js');
 
@@ -56,16 +56,43 @@ export function isLoopbackUrl(url: string): boolean {
   return URL.canParse(url) && isLoopback(new URL(url).hostname);
 }
 
-/** Parses `500ms`, `15s`, `2m`, `1h` or `7d` into milliseconds. The unit is required. */
-export function parseDurationMs(
-  origin: string,
-  text: string,
-  bounds: { readonly minMs: number; readonly maxMs: number },
-): number {
-  const ms = durationMs(text, ['ms', 's', 'm', 'h', 'd']);
+interface DurationBounds {
+  readonly minMs: number;
+  readonly maxMs: number;
+  /** The longest duration that a user is likely to mean, if `maxMs` is far above it. */
+  readonly likelyMaxMs?: number;
+}
+
+const MONTH_DAYS = 30;
+/** Users count in these numbers of months, even where that exceeds an option's range. */
+const USUAL_MONTHS = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 18, 24, 36];
+
+/** Whether a user who types this number with the unit `m` may mean months. */
+function mayBeMonths(amount: number, { maxMs, likelyMaxMs = maxMs }: DurationBounds): boolean {
+  const monthsMax = Math.floor(likelyMaxMs / (MONTH_DAYS * DAY_MS));
+  return (amount >= 1 && amount <= monthsMax) || (monthsMax > 1 && USUAL_MONTHS.includes(amount));
+}
+
+/**
+ * Parses `500ms`, `15s`, `2min`, `1h` or `7d` into milliseconds. The unit is required. `m` means
+ * minutes too, but is rejected where it could mean months.
+ */
+export function parseDurationMs(origin: string, text: string, bounds: DurationBounds): number {
+  const ms = durationMs(text, ['ms', 's', 'm', 'min', 'h', 'd']);
   if (Number.isNaN(ms)) {
     throw new UsageError(
-      `${origin} must be a duration with a unit, such as 500ms, 15s, 2m, 1h or 7d`,
+      `${origin} must be a duration with a unit, such as 500ms, 15s, 2min, 1h or 7d`,
+    );
+  }
+  const amount = Number.parseInt(text, 10);
+  if (text.endsWith('m') && mayBeMonths(amount, bounds)) {
+    // Whole years have 365 days, so that a retention period is not cut short.
+    const days = Math.floor(amount / 12) * 365 + (amount % 12) * MONTH_DAYS;
+    const longer =
+      days * DAY_MS > bounds.maxMs ? `at most ${formatDuration(bounds.maxMs)}` : `${days}d`;
+    throw new UsageError(
+      `${origin}: ${text} can mean minutes or months. ` +
+        `Write ${amount}min for minutes, or ${longer} for months`,
     );
   }
   if (ms < bounds.minMs || ms > bounds.maxMs) {
@@ -75,8 +102,8 @@ export function parseDurationMs(
   return ms;
 }
 
-/** 100 years: older than any audit record. */
-const AGO_BOUNDS = { minMs: 0, maxMs: 100 * 365 * DAY_MS };
+/** 100 years are older than any audit record, but users give a date for more than a year ago. */
+const AGO_BOUNDS = { minMs: 0, maxMs: 100 * 365 * DAY_MS, likelyMaxMs: 365 * DAY_MS };
 
 /**
  * Parses a timestamp with an offset, a date (UTC, like all output) or an age such as `7d` into ms
@@ -92,7 +119,12 @@ export function parseMomentMs(origin: string, text: string, clock: Pick<Clock, '
 
 /** The shortest form that `parseDurationMs` reads back as the same number. */
 export function formatDuration(ms: number): string {
-  for (const [unit, size] of Object.entries(UNIT_MS).reverse()) {
+  for (const [unit, size] of Object.entries({
+    d: DAY_MS,
+    h: HOUR_MS,
+    min: MINUTE_MS,
+    s: SECOND_MS,
+  })) {
     if (ms % size === 0 && ms >= size) return `${ms / size}${unit}`;
   }
   return `${ms}ms`;

@@ -25,7 +25,7 @@ if (requireInstalled(t, 'chromium', hasChromium()) && requireInstalled(t, 'nginx
   const single = await HaloServer.start(
     installation,
     ['--data-dir', join(installation.directory, 'data')],
-    ['--dev', '--session-idle', '1m', ...policy],
+    ['--dev', '--session-idle', '1min', ...policy],
   );
   t.teardown(() => single.stop());
   const provider = await IdentityProvider.start({ origin: HOME });

@@ -188,5 +188,5 @@ function listOf(text: string): string[] {
 }
 
 function secondsOf(text: string): number {
-  return Math.ceil(durationMs(text, ['ms', 's', 'm', 'h']) / 1000);
+  return Math.ceil(durationMs(text, ['ms', 's', 'm', 'min', 'h', 'd']) / 1000);
 }

@@ -22,7 +22,7 @@ import { declareTrimAudit } from './trim-audit/command.js';
 const EPILOGUE = `
 Every option can also be set in the environment, such as
 HALO_LISTEN for --listen. URLs and secrets are read only from files.
-A DURATION needs a unit: 500ms, 15s, 2m, 1h.
+A DURATION needs a unit: 500ms, 15s, 2min, 1h.
 Exit codes: 0 success, 1 failure, 2 usage error, 3 rejected (schema mismatch, or
 the data directory is in use).
 `;

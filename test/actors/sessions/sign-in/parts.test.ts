@@ -200,7 +200,7 @@ t.test('invalid or conflicting options are rejected with a suggested fix', (t) =
     ['--public-url https://halo.example.com/sub', /use https:\/\/halo\.example\.com$/],
     ['--public-url halo.example.com', /--public-url must be a URL/],
     ['--session-idle 3h --session-max 2h', /use --session-max 3h or more/],
-    ['--session-idle 1s', /--session-idle must be 1m to 30d/],
+    ['--session-idle 1s', /--session-idle must be 1min to 30d/],
     ['--cookie-domain example.com', /requires --public-url https:\/\/halo\.example\.com/],
     [`${here} --cookie-domain other.com`, /use --public-url https:\/\/halo\.other\.com/],
     [`${here} --cookie-domain com`, /must be a domain such as/],
