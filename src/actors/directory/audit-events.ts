@@ -34,7 +34,9 @@ function changeUser(verb: 'deprovision' | 'reinstate'): RestoreRule {
 }
 
 const relinkAgain: RedoEvent = ({ text, data }) => {
-  const body = { reason: text('reason'), to: (data['to'] ?? undefined) as Relinking['to'] };
+  const to = (data['to'] ?? undefined) as Relinking['to'];
+  // The relink was allowed at the time, and the policy may have listed the new owner since.
+  const body = { reason: text('reason'), to, samePerson: true };
   return [
     {
       target: `identity of ${text('user')}`,
@@ -119,6 +121,7 @@ export const directoryAuditEvents = {
       user: 'the name',
       before: '`issuer` and `subject` of the old identity; null: it had none',
       to: 'the same of the new identity; null: the next one that signs in',
+      samePerson: 'true with `--same-person` or `--all`, and if a restore repeated the relink',
       reason: 'the reason given',
     },
     sentence: '{by} released {user} from its identity',

@@ -19,6 +19,16 @@ export const bindingProblems = problems({
     meaning: 'The caller tried to relink their own name, or to bind another name to themselves.',
     usualCause: 'An administrator whose own account was re-created.',
   },
+  user_still_listed: {
+    status: 409,
+    title: 'The policy still lists this user name',
+    meaning:
+      'The name’s next owner would inherit what the policy gives to the name. `detail` lists the ' +
+      'files. Nothing was changed.',
+    usualCause:
+      'A new employee takes over an address that `roles.yaml` or `teams.yaml` still lists. For a ' +
+      're-created account of the same person, set `samePerson`.',
+  },
   user_unknown: {
     status: 404,
     title: 'Unknown user',

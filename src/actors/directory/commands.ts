@@ -29,7 +29,8 @@ const RELINK: CommandSpec = {
   description: 'Release a user name for another identity; ends all the user’s credentials',
   options: [
     REASON,
-    { name: 'all', help: 'Relink every user, after a change of identity provider' },
+    { name: 'same-person', help: 'The name stays with its owner; required if the policy lists it' },
+    { name: 'all', help: 'Relink every user after a change of provider; implies --same-person' },
     { name: 'issuer', value: 'URL', help: 'Issuer of the new identity; requires --subject' },
     { name: 'subject', value: 'SUB', help: 'Its subject (default: the next identity to sign in)' },
   ],
@@ -48,6 +49,7 @@ const RELINK: CommandSpec = {
     const body = {
       reason,
       to: subject === undefined || issuer === undefined ? undefined : { issuer, subject },
+      ...(given.on('same-person') && { samePerson: true }),
     };
     return async (api, output) =>
       userOutput(

@@ -88,6 +88,10 @@ export interface Relink extends ByAdmin {
   readonly reason: string;
   /** Default: the next identity that signs in under the name. */
   readonly to?: OidcIdentity;
+  /** The administrator states that the name stays with the same person. */
+  readonly samePerson?: boolean | undefined;
+  /** The policy files that list the name. */
+  readonly listedIn?: readonly string[] | undefined;
 }
 
 /** Relinks one page of all users. */

@@ -21,10 +21,10 @@ import { seedPerson } from './scim/identity-binding.js';
 /** Identities per commit. */
 const RELINK_BATCH_MAX = 250;
 
-/** Relinks one name. Throws `relink_own` or `identity_conflict`. */
+/** Relinks one name. Throws `relink_own`, `identity_conflict` or `user_still_listed`. */
 export function relink(draft: CombinedDraft, input: Relink): StatusChange {
   const { bindings, scim } = draft;
-  const { user, to, by } = input;
+  const { user, to, by, samePerson, listedIn = [] } = input;
   seedPerson(draft, scim.people.named(user));
   const barred = barredBy(draft, by, user);
   if (isOwnName(draft, by, user) || (to !== undefined && oidcKey(to) === barred)) {
@@ -35,12 +35,21 @@ export function relink(draft: CombinedDraft, input: Relink): StatusChange {
     const detail = `That identity is bound to ${holder.names.join(', ')}. Relink that user first.`;
     throw problemError(bindingProblems.identity_conflict, detail);
   }
+  if (listedIn.length > 0 && !samePerson) {
+    const detail =
+      `${user} is listed in ${listedIn.join(', ')}. If another person takes over the name, first ` +
+      'remove it there. If it is the same person, add --same-person (in the API: samePerson).';
+    throw problemError(bindingProblems.user_still_listed, detail);
+  }
   const { evidence, nowMs } = draft.unit;
   const ref = rebind(draft, input, barred);
   return { by, reason: evidence.mask('reason', input.reason), atMs: nowMs, ref };
 }
 
-/** Relinks one page of all bindings, except the names of a signed-in caller. */
+/**
+ * Relinks one page of all bindings, except the names of a signed-in caller. This follows a change
+ * of identity provider, so each name stays with the same person.
+ */
 export function relinkAll(draft: CombinedDraft, input: RelinkAll): RelinkedPage {
   const { bindings } = draft;
   const { by, reason, page: { from, end } = { from: 0, end: bindings.nextOrdinal } } = input;
@@ -49,7 +58,7 @@ export function relinkAll(draft: CombinedDraft, input: RelinkAll): RelinkedPage 
   for (let ordinal = from; ordinal < upTo; ordinal += 1) {
     for (const user of bindings.byOrdinal.get(ordinal)?.names ?? []) {
       if (isOwnName(draft, by, user)) continue;
-      rebind(draft, { user, by, reason }, barredBy(draft, by, user));
+      rebind(draft, { user, by, reason, samePerson: true }, barredBy(draft, by, user));
       relinked += 1;
     }
   }
@@ -72,13 +81,14 @@ function barredBy({ bindings }: CombinedDraft, by: Party, user: string): string 
 }
 
 /** Detaches the name and binds it to `to`, or leaves it open. Returns the audit record's ref. */
-function rebind(draft: CombinedDraft, { user, to, by, reason }: Relink, barred: string): string {
+function rebind(draft: CombinedDraft, input: Relink, barred: string): string {
+  const { user, to, by, reason, samePerson = false } = input;
   const { bindings, users, scim, unit } = draft;
   const before = bindings.ofName(user);
   const ref = unit.evidence.record({
     kind: 'user.relinked',
     by,
-    data: { user, before: audited(before), to: audited(to), reason },
+    data: { user, before: audited(before), to: audited(to), samePerson, reason },
   });
   users.endCredentials(user);
   bindings.detach(user);

@@ -9,7 +9,8 @@ import {
   principalOf,
   requirePermanentAdmin,
 } from '#http/routes/route.js';
-import { fields, name, userName } from '#http/schema/schema.js';
+import { fields, name, userName, yesOrNo } from '#http/schema/schema.js';
+import { listedUsersFile } from '#policy/files/listed-users-file.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { problemError } from '#runtime/problem.js';
 import { bindingProblems } from './binding-problems.js';
@@ -81,14 +82,20 @@ function relinkUser(sources: UserSources) {
     repeat: 'safe',
     problems: [...RELINK_PROBLEMS, ...Object.values(bindingProblems)],
     body: {
-      struct: fields({ reason, to: optional(oidcIdentity) }),
+      struct: fields({
+        reason,
+        to: optional(oidcIdentity),
+        samePerson: optional(
+          yesOrNo('The name stays with the same person. Required if a policy file lists it.'),
+        ),
+      }),
       example: { reason: 'Her account was re-created.' },
     },
     handle: async (call, context) => {
       requirePermanentAdmin(call.caller);
-      const { ask } = context;
+      const { ask, settings } = context;
       const { user } = call.path;
-      const { reason, to } = call.body;
+      const { reason, to, samePerson } = call.body;
       await seedAll(ask, sources);
       const identity = await ask(directory).identityOf(user);
       if (!(await isKnown(ask, user, identity, sources)))
@@ -96,6 +103,8 @@ function relinkUser(sources: UserSources) {
       const last = await ask(directory).relink({
         user,
         reason,
+        samePerson,
+        listedIn: settings.of(listedUsersFile).get(user),
         ...(to && { to }),
         ...asAdmin(call),
       });

@@ -38,6 +38,7 @@ export const rolesFile: SettingsFile<RoleSettings> = {
       ofUsers: held(({ users }) => users?.map(canonicalUser)),
     };
   },
+  users: ({ ofUsers }) => ofUsers.keys(),
   references: ({ ofGroups }) =>
     [...ofGroups].map(([name, [role = '']]) => ({
       kind: 'group',

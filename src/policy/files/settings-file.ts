@@ -23,6 +23,8 @@ export interface SettingsFile<Settings> {
   defines?(settings: Settings): readonly Named[];
   /** The names that the file uses. Halos reports those that match nothing. */
   references?(settings: Settings): readonly SettingsReference[];
+  /** The user names that the file lists. Such a name cannot pass to another person. */
+  users?(settings: Settings): Iterable<string>;
   /** The rules to which the file allows exceptions. Halos reports those that stop nothing. */
   exceptable?(settings: Settings): readonly Pick<SettingsReference, 'name' | 'path'>[];
 }

@@ -120,6 +120,7 @@ export const teamsFile: SettingsFile<Teams> = {
     };
   },
   defines: ({ all }) => all.map(({ name }) => ({ kind: 'team', name })),
+  users: ({ all }) => all.flatMap(({ users, leads = [] }) => [...users, ...leads]),
   references: ({ all }) =>
     all.flatMap(({ groups, agents, models }, at) => [
       ...referencesIn(['teams', at, 'models'], models, { kind: 'model', usage: 'pattern' }),

@@ -29,6 +29,7 @@ import {
   NO_HALOS_FILE,
   readHalosFile,
 } from '../files/halos-file.js';
+import { listedUsersFile } from '../files/listed-users-file.js';
 import { packPolicy } from '../files/policy-archive.js';
 import type { SchemaFacts } from '../files/schema-file.js';
 import {
@@ -38,6 +39,7 @@ import {
   type SettingsFile,
 } from '../files/settings-file.js';
 import { type Teams, teamsFile } from '../files/teams-file.js';
+import { listedUsers } from '../names/listed-users.js';
 import { policyNames } from '../names/policy-names.js';
 import type { PolicyNames } from '../names/references.js';
 import { isHostType } from '../request/egress.js';
@@ -212,6 +214,7 @@ function readyPolicy(
       ...settings,
       ...(halosFile && { [HALOS_FILE]: agentOwnersOf(entities) }),
       [SCHEMA_FILE]: { decidesModels: actions.types.has(MODEL_ACTION) } satisfies SchemaFacts,
+      [listedUsersFile.name]: listedUsers(policies, entities, settingsFiles, settings),
     },
     names: policyNames(policies, entities, inSettings),
     declared: declaredTexts(entities),

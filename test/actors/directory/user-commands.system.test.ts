@@ -23,6 +23,8 @@ t.before(async () => {
   mkdirSync(path('policy'));
   writeFileSync(path('policy/requests.yaml'), 'requests: [{kind: role, item: viewer}]');
   writeFileSync(path('policy/budgets.yaml'), BUDGETS);
+  writeFileSync(path('policy/roles.yaml'), 'admin: {users: [Former]} # Not ann.');
+  writeFileSync(path('policy/teams.yaml'), 'teams: [{name: ops, groups: [ops], leads: [former]}]');
   writeFileSync(path('scim'), `okta:${SCIM_TOKEN}\n`);
   const options = ['--policy-dir', path('policy'), '--scim-token-file', path('scim')];
   server = await HaloServer.start(installation, ['--data-dir', path('data')], options);
@@ -88,6 +90,20 @@ t.test('halo user relink relinks one user or all, and validates its arguments', 
   for (const args of [[], ['ann', '--all'], ['ann', '--subject', 's1'], ['--all', ...to]]) {
     t.equal((await halo('user', 'relink', ...args, ...REASON)).exitCode, 2, args.join(' '));
   }
+});
+
+t.test('a name that the policy lists is relinked only for the same person', async (t) => {
+  await server.enroll('former');
+  matches(t, await halo('user', 'relink', 'FORMER', ...REASON), {
+    exitCode: 1,
+    err: /former is listed in teams.yaml, roles.yaml\. .* add --same-person/,
+  });
+  t.match((await halo('user', 'show', 'former')).out, /devices 0/, 'nothing was ended');
+  matches(t, await halo('user', 'relink', 'former', '--same-person', ...REASON), {
+    exitCode: 0,
+    out: /devices 1/,
+  });
+  t.match((await halo('user', 'relink', '--all', ...REASON)).out, /^relinked +2$/m);
 });
 
 t.test('the new name is killed before a SCIM rename returns', async (t) => {

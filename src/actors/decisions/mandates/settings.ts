@@ -29,6 +29,7 @@ export const mandatesFile: SettingsFile<Signers> = {
     }
     return signers;
   },
+  users: (signers) => signers.values(),
 };
 
 function faultOf(key: string): string | undefined {

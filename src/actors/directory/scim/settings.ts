@@ -19,4 +19,5 @@ export const scimFile: SettingsFile<ScimSettings> = {
     const read = yaml.read(file);
     return read && { serviceUsers: new Set(read.serviceUsers.map(canonicalUser)) };
   },
+  users: ({ serviceUsers }) => serviceUsers,
 };
