@@ -39,7 +39,7 @@ t.test('commands reject a possible month before they call a server', async (t) =
     'key create ann --name report --ttl 6m',
     'kill user ann --reason leave --expires-in 3m',
     'exception grant prod --user ann --reason migration --for 1m',
-    'audit list --since 3m',
+    'calls --since 3m',
   ]) {
     const args = [...command.split(' '), '--url', 'http://127.0.0.1:1'];
     matches(t, await runInProcess(runHalo, args), { exitCode: 2, err: /Write \dmin for minutes/ });
