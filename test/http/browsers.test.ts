@@ -54,6 +54,7 @@ const form = defineRoute({
   method: 'POST',
   path: '/form',
   callers: ['anyone'],
+  fencing: 'none',
   ignoresUnknown: true,
   body: {
     struct: fields({ a: name('A.'), b: optional(name('B.')) }),

@@ -56,6 +56,7 @@ function uploadRoute(callers: Route['callers'], more: Partial<Route> = {}): Rout
     method: 'POST',
     path: '/upload',
     callers,
+    fencing: 'none',
     body: { struct: jsonObject('Anything.'), example: {}, bytesMax: LARGE_BYTES },
     answers: [{ status: 204, description: 'Taken.' }],
     problems: ROUTES.flatMap(({ problems }) => problems).concat(httpProblems.credential_missing),

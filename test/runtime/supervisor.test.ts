@@ -115,6 +115,23 @@ t.test('shared state reaches all threads, including those that start later', asy
   t.equal(await ask('lastShared'), 'a new word', 'its successor was notified');
 });
 
+t.test('an HTTP thread gets its first shared value only after every actor thread', async (t) => {
+  const peer = { ...spec('actors-1', 'echo-thread', false), data: () => ({ data: 'peer' }) };
+  const { supervisor, ask } = await start(t, undefined, [{ ...peer, actors: ['peer'] }]);
+  const gate = new Int32Array(new SharedArrayBuffer(4));
+  const blocked = supervisor.ask('peer', 'block', gate);
+  await eventually(() => Atomics.load(gate, 0) === 1, RESPONSE_MAX_MS);
+  await ask('share', 'a new word');
+  await eventually(async () => (await ask('lastShared')) === 'a new word', RESPONSE_MAX_MS);
+  const { sharedNames, problems } = await supervisor.inspect();
+  Atomics.store(gate, 0, 0);
+  Atomics.notify(gate, 0);
+  t.strictSame(sharedNames, { 'actors-0': 'word' });
+  t.ok(problems.includes('thread front-0 is waiting for its settings'));
+  await blocked;
+  await t.resolves(untilHealthy(supervisor));
+});
+
 t.test('a value counts as shared with all once a blocked thread has acknowledged it', async (t) => {
   const { supervisor } = await start(t);
   const gate = new Int32Array(new SharedArrayBuffer(4));

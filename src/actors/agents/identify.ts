@@ -24,7 +24,7 @@ export function identify(
   settings: AcceptedSettings,
   { caller, token, key, targets }: Identify,
 ): CallerStanding | Failure {
-  if (settings.isAwaited) return problemFailure(httpProblems.stale);
+  if (settings.isAwaited) return problemFailure(httpProblems.policy_awaited);
   const rejection = token ? rejectionOf(at, token) : key && userRejection(at, key.user, key);
   if (rejection !== undefined) return rejection;
   const { groups, bindings: links, directory, kills } = at.state;

@@ -19,7 +19,7 @@ export function audiencesOf(
   user: string,
   nowMs: number,
 ): string[] | Failure {
-  if (settings.isAwaited) return problemFailure(httpProblems.stale);
+  if (settings.isAwaited) return problemFailure(httpProblems.policy_awaited);
   return [
     ...new Set(personalEntries(state, settings, user, nowMs).flatMap(({ audiences }) => audiences)),
   ];

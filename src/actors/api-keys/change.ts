@@ -5,7 +5,7 @@ import type { Rotation, StoredKey } from '#identity/api-keys.js';
 import { problemError } from '#runtime/problem.js';
 import { HOUR_MS, SECOND_MS } from '#runtime/time/units.js';
 import { eventTime } from '#storage/writes/audit-event-kinds.js';
-import { requireUnchanged } from '#storage/writes/object-versions.js';
+import { requireInOrder } from '#storage/writes/object-versions.js';
 import type { ApiKey, ChangeKey } from './contract.js';
 import { endingBy, isWithin, requireKey, requireNoWider, restrictionOf } from './decide.js';
 import type { KeysDraft } from './draft.js';
@@ -23,7 +23,7 @@ export function change(draft: KeysDraft, input: ChangeKey): ApiKey {
   const { nowMs, evidence } = draft.unit;
   const key = requireKey(draft, input);
   const terms = input.onlyRestricts ? stricterTerms(key, input) : checkedTerms(key, input, nowMs);
-  if (widens(key, terms)) requireUnchanged(draft.unit, input);
+  if (widens(key, terms)) requireInOrder(draft.unit, input);
   const name = input.name === undefined ? key.name : evidence.mask('name', input.name);
   // The event has the requested values, so that a second redo recognizes a repeated change.
   const data = {
@@ -91,11 +91,20 @@ function checkedTerms(key: StoredKey, input: ChangeKey, nowMs: number): Terms {
   return { expiresAtMs, models: restrictionOf(models ?? key.models) };
 }
 
-/** Takes from a change that a restore has lost only what restricts the key. */
-function stricterTerms(key: StoredKey, lost: ChangeKey): Terms {
-  const expiresAtMs = Math.min(key.expiresAtMs, lost.expiresAtMs ?? Infinity);
+/** The fields of a change that take something from the key, reduced to that. Undefined if none. */
+export function restrictingPart(key: Terms, change: ChangeKey): Partial<Terms> | undefined {
+  const { models, expiresAtMs } = stricterTerms(key, change);
+  const endsSooner = expiresAtMs < key.expiresAtMs;
+  const losesModels = widens({ ...key, models }, key);
+  if (!endsSooner && !losesModels) return undefined;
+  return { ...(endsSooner && { expiresAtMs }), ...(losesModels && { models }) };
+}
+
+/** Takes from a change only what restricts the key. */
+function stricterTerms(key: Terms, change: Pick<ChangeKey, keyof Terms>): Terms {
+  const expiresAtMs = Math.min(key.expiresAtMs, change.expiresAtMs ?? Infinity);
   const current = key.models;
-  const wanted = restrictionOf(lost.models);
+  const wanted = restrictionOf(change.models);
   if (current === undefined || wanted === undefined)
     return { expiresAtMs, models: current ?? wanted };
   const within = (list: readonly string[], other: readonly string[]): string[] =>

@@ -31,6 +31,7 @@ import {
 import { LISTED_MODELS_MAX, MODEL_PATTERN } from '#policy/files/teams-file.js';
 import { canonicalUser } from '#policy/request/user-name.js';
 import type { Ask } from '#runtime/actors/contract.js';
+import { toFailure } from '#runtime/failure.js';
 import { problemError } from '#runtime/problem.js';
 import { idempotencyProblems } from '#storage/writes/idempotency-problems.js';
 import { agents } from '../agents/contract.js';
@@ -45,7 +46,8 @@ import { directoryProblems } from '../directory/problems.js';
 import type { KnowsUser, ListCreated, UserSources } from '../directory/receipt.js';
 import type { ListUsers } from '../directory/required-routes.js';
 import { sessions } from '../sessions/contract.js';
-import { apiKeys, type KnownKey } from './contract.js';
+import { restrictingPart } from './change.js';
+import { type ApiKey, apiKeys, type ChangeKey, type KnownKey } from './contract.js';
 import { applyLimit, checkedLimit, findKeyBudget } from './key-limit.js';
 import { requireMayIssue } from './may-issue.js';
 import { MODEL_AUDIENCE, requireOwnAudiences } from './own-audiences.js';
@@ -90,6 +92,7 @@ const createKey = defineRoute({
   path: '/api/v1/api-keys',
   callers: ['session', 'admin'],
   repeat: 'numbered',
+  fencing: 'grant',
   body: {
     struct: fields({
       user: userName(),
@@ -147,6 +150,8 @@ const rotateKey = defineRoute({
   path: '/api/v1/api-keys/{id}/rotate',
   callers: ['session', 'admin'],
   repeat: 'numbered',
+  fencing: 'grant',
+  versionedAs: 'key',
   pathParameters: byId,
   body: {
     struct: fields({
@@ -208,6 +213,8 @@ const changeKey = defineRoute({
   path: '/api/v1/api-keys/{id}/change',
   callers: ['session', 'admin'],
   repeat: 'safe',
+  fencing: 'mixed',
+  versionedAs: 'key',
   pathParameters: byId,
   body: { struct: keyChange, example: { models: ['claude-haiku-*'] } },
   answers: [{ status: 200, description: 'The key. Its secret stays.', body: changedApiKey }],
@@ -219,16 +226,31 @@ const changeKey = defineRoute({
     if ([name, models, expiresAtMs].every((value) => value === undefined)) {
       throw problemError(httpProblems.validation_failed, 'Give a name, models or expiresAt.');
     }
-    const { id, user } = await ask(apiKeys).get(call.path.id);
+    const key = await ask(apiKeys).get(call.path.id);
+    const { id, user } = key;
     if ((onlyUser(caller) ?? user) !== user) throw problemError(apiKeyProblems.api_key_not_found);
     const isTemporary = temporaryRoles(caller).temporary?.adminUntilMs !== undefined;
     const ofUser = isTemporary ? user : onlyUser(caller);
     if (onlyRestricts && ofUser !== undefined) throw problemError(httpProblems.role_missing);
     const warnings = await warningsOn(ask, user, models);
-    const changed = await ask(apiKeys).change({ id, ofUser, ...change, ...asAdmin(call) });
+    const changed = await changeOrRestrict(ask, key, { id, ofUser, ...change, ...asAdmin(call) });
     return { status: 200, info: withWarnings(changed, warnings) };
   },
 });
+
+/** Applies a change. If it is too late to widen the key, what it takes away still applies. */
+async function changeOrRestrict(ask: Ask, key: ApiKey, change: ChangeKey): Promise<ApiKey> {
+  try {
+    return await ask(apiKeys).change(change);
+  } catch (error) {
+    if (toFailure(error).failure !== idempotencyProblems.late_request.code) throw error;
+    // This write has no idempotency key, or a repetition would get its response and add nothing.
+    const { id, ofUser, by } = change;
+    const restriction = restrictingPart(key, change);
+    if (restriction !== undefined) await ask(apiKeys).change({ id, ofUser, by, ...restriction });
+    throw error;
+  }
+}
 
 const lowerKeyLimit = defineRoute({
   operationId: 'lowerApiKeyLimit',
@@ -237,6 +259,7 @@ const lowerKeyLimit = defineRoute({
   path: '/api/v1/api-keys/{id}/lower-limit',
   callers: ['session', 'admin'],
   repeat: 'safe',
+  fencing: 'removal',
   pathParameters: byId,
   body: {
     struct: fields({ limit: integerBetween(0, AMOUNT_MAX, 'In millionths of a US dollar.') }),
@@ -294,6 +317,8 @@ const repeatRotation = defineRoute({
   path: '/api/v1/api-keys/{id}/repeat-rotation',
   callers: ['admin'],
   repeat: 'safe',
+  fencing: 'removal',
+  worksWithoutPolicy: true,
   pathParameters: byId,
   body: {
     struct: lostRotation,
@@ -389,6 +414,8 @@ const revokeKey = defineRoute({
   path: '/api/v1/api-keys/{id}',
   callers: ['session', 'admin'],
   repeat: 'safe',
+  fencing: 'removal',
+  worksWithoutPolicy: true,
   pathParameters: byId,
   answers: [{ status: 200, description: 'The revoked key.', body: apiKey }],
   problems: [apiKeyProblems.api_key_not_found],

@@ -31,6 +31,7 @@ const acceptMovedArchives = defineRoute({
   method: 'POST',
   path: '/api/v1/audit/accept-moved',
   callers: ['admin'],
+  fencing: 'grant',
   body: {
     struct: fields({
       reason: nameWithText('Where the archives are now.'),

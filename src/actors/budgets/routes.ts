@@ -63,6 +63,7 @@ const checkBudget = defineRoute({
   callers: ['gateway', 'admin'],
   sample: { name: 'spend' },
   repeat: 'safe',
+  fencing: 'none',
   verifiesGatewayToken: true,
   isFrequent: true,
   pathParameters: fields({ name: budget }),
@@ -130,6 +131,7 @@ const makeHold = defineRoute({
   path: '/api/v1/holds',
   callers: ['gateway', 'admin'],
   repeat: 'safe',
+  fencing: 'none',
   verifiesGatewayToken: true,
   isFrequent: true,
   body: {
@@ -165,6 +167,7 @@ const makeHolds = defineRoute({
   path: '/api/v1/hold-batches',
   callers: ['gateway', 'admin'],
   repeat: 'safe',
+  fencing: 'none',
   verifiesGatewayToken: true,
   isFrequent: true,
   body: {
@@ -206,6 +209,7 @@ const releaseHold = defineRoute({
   callers: ['gateway', 'admin'],
   sample: { id: 'stuck' },
   repeat: 'safe',
+  fencing: 'none',
   verifiesGatewayToken: true,
   isFrequent: true,
   pathParameters: fields({ id: name('The hold ID.') }),
@@ -239,6 +243,7 @@ const reportUsage = defineRoute({
   path: '/api/v1/usage',
   callers: ['gateway', 'admin'],
   repeat: 'safe',
+  fencing: 'none',
   verifiesGatewayToken: true,
   isFrequent: true,
   body: {
@@ -288,6 +293,7 @@ const acknowledgeUsage = defineRoute({
   path: '/api/v1/usage/acknowledgments',
   callers: ['gateway', 'admin'],
   repeat: 'safe',
+  fencing: 'none',
   verifiesGatewayToken: true,
   isFrequent: true,
   body: {

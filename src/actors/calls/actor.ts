@@ -174,7 +174,7 @@ class CallsActor implements PlainParts<typeof calls, AddedTogether> {
   }
 
   refresh(): void {
-    if (this.environment.settings.isAwaited) throw problemError(httpProblems.stale);
+    if (this.environment.settings.isAwaited) throw problemError(httpProblems.policy_awaited);
   }
 
   readonly reads: PlainReads<typeof calls> = {

@@ -63,6 +63,7 @@ const addCalls = defineRoute({
   path: '/api/v1/calls',
   callers: ['gateway'],
   repeat: 'safe',
+  fencing: 'none',
   isReceipt: true,
   isFrequent: true,
   body: {

@@ -25,6 +25,8 @@ const publishCatalog = defineRoute({
   path: '/api/v1/catalog',
   callers: ['gateway'],
   repeat: 'safe',
+  fencing: 'none',
+  worksWithoutPolicy: true,
   isReceipt: true,
   isFrequent: true,
   body: {
@@ -54,6 +56,8 @@ const reportSettings = defineRoute({
   path: '/api/v1/catalog/settings',
   callers: ['gateway'],
   repeat: 'safe',
+  fencing: 'none',
+  worksWithoutPolicy: true,
   isReceipt: true,
   isFrequent: true,
   body: {
@@ -100,6 +104,8 @@ const reportStatus = defineRoute({
   path: '/api/v1/catalog/status',
   callers: ['gateway'],
   repeat: 'safe',
+  fencing: 'none',
+  worksWithoutPolicy: true,
   isReceipt: true,
   isFrequent: true,
   body: { struct: reportedStatus, example: { rejected: [] }, bytesMax: BODY_BYTES_MAX },

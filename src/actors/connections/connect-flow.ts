@@ -188,7 +188,6 @@ export class ConnectFlow {
 
   private declared(): ReadonlyMap<string, DeclaredServer> {
     const { settings } = this.services;
-    if (settings.isAwaited) throw problemError(httpProblems.stale);
     return settings.of(connectionsFile);
   }
 

@@ -28,7 +28,7 @@ export class Inventory {
   async list(state: ConnectionsState, query: ListConnections): Promise<ConnectionPage> {
     const { store, settings } = this.environment;
     // Without its settings, a replica would report every server as removed.
-    if (settings.isAwaited) throw problemError(httpProblems.stale);
+    if (settings.isAwaited) throw problemError(httpProblems.policy_awaited);
     const { user, server, after = '', limit = PAGE_MAX } = query;
     const documents = await (user === undefined
       ? store.listDocuments(USER_KIND, after, limit)

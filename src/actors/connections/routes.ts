@@ -54,6 +54,7 @@ const beginConnection = defineRoute({
   method: 'POST',
   path: '/api/v1/me/connections/{server}',
   callers: ['session'],
+  fencing: 'none',
   sample: { server: 'ops' },
   pathParameters: fields({ server: serverName }),
   answers: [
@@ -114,6 +115,7 @@ const endConnection = defineRoute({
   method: 'DELETE',
   path: '/api/v1/users/{user}/connections/{server}',
   callers: ['session', 'admin'],
+  fencing: 'removal',
   sample: { server: 'ops' },
   pathParameters: fields({ user: userName(), server: serverName }),
   answers: [{ status: 200, description: 'Halos has no such tokens now.', body: disconnected }],

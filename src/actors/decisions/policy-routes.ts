@@ -13,6 +13,7 @@ const getPolicy = defineRoute({
   method: 'GET',
   path: '/api/v1/policies/{digest}',
   callers: ['auditor'],
+  worksWithoutPolicy: true,
   pathParameters: fields({ digest: name('SHA-256 of all its files, in hexadecimal.') }),
   answers: [
     {

@@ -75,6 +75,7 @@ const makeDecision = defineRoute({
   callers: ['gateway', 'device', 'admin'],
   sites: [],
   repeat: 'safe',
+  fencing: 'none',
   verifiesGatewayToken: true,
   returnsRef: true,
   body: {
@@ -202,6 +203,8 @@ function settleRoute(word: keyof typeof SETTLING) {
     path: `/api/v1/decisions/{ref}/${word}`,
     callers: ['approver'],
     repeat: 'safe',
+    fencing: word === 'approve' ? 'grant' : 'removal',
+    worksWithoutPolicy: word !== 'approve',
     pathParameters: byRef,
     body: {
       struct: fields({ reason: name('The reason, for the audit log and the requester.') }),
@@ -230,6 +233,7 @@ const revealRequest = defineRoute({
   path: '/api/v1/decisions/{ref}/reveal',
   callers: ['approver'],
   repeat: 'safe',
+  fencing: 'none',
   pathParameters: byRef,
   answers: [{ status: 200, description: 'The request as it was sent.', body: exactRequest }],
   problems: [decisionProblems.approval_unknown, decisionProblems.nothing_to_reveal],
@@ -246,6 +250,7 @@ const continueCall = defineRoute({
   method: 'POST',
   path: '/api/v1/decisions/{ref}/continue',
   callers: ['gateway'],
+  fencing: 'none',
   isReceipt: true,
   pathParameters: byRef,
   body: {

@@ -14,6 +14,7 @@
  * and the page size that the HTTP layer enforces.
  */
 
+import { httpProblems } from '#http/problems/problems.js';
 import { type ForgetCredentials, stillAllowed } from '#identity/auth-cache.js';
 import { bindingsView } from '#identity/bindings/shared-views.js';
 import { type ActorDefinition, Escalate } from '#runtime/actors/actor.js';
@@ -187,6 +188,8 @@ class DevicesParts implements StreamParts<typeof devices, DevicesState, DevicesD
   ): string | Failure | Escalate<'confirmFirstUse', ConfirmFirstUse> {
     const device = checkCredential(state, digest, storeTimeMs);
     if (isFailure(device)) return device;
+    // The policy says how old the user's last sign-in may be.
+    if (this.environment.settings?.isAwaited) return problemFailure(httpProblems.policy_awaited);
     if (this.isSignInDue(device.user, storeTimeMs)) return SIGN_IN_REQUIRED;
     this.lastSeen.note(device, storeTimeMs);
     if (device.unconfirmed) {

@@ -34,6 +34,7 @@ const mintToken = defineRoute({
   path: '/api/v1/enrollment-tokens',
   callers: ['admin'],
   repeat: 'numbered',
+  fencing: 'grant',
   body: {
     struct: fields({
       user: userName(),
@@ -73,6 +74,8 @@ const voidTokens = defineRoute({
   path: '/api/v1/enrollment-tokens/void',
   callers: ['admin'],
   repeat: 'safe',
+  fencing: 'removal',
+  worksWithoutPolicy: true,
   body: { struct: fields({ user: userName() }), example: { user: 'ann' } },
   answers: [
     {
@@ -101,6 +104,7 @@ const enroll = defineRoute({
   callers: ['token-in-body'],
   sites: ['devices'],
   repeat: 'numbered',
+  fencing: 'none',
   body: {
     struct: fields({
       token: opaque(TOKEN_LENGTH_MAX, 'The enrollment token.'),

@@ -18,6 +18,7 @@ export const deviceNameRoute = defineRoute({
   method: 'GET',
   path: '/api/v1/device-names/{name}',
   callers: ['viewer'],
+  worksWithoutPolicy: true,
   pathParameters: fields({ name: name('A device’s ID, or its name in any letter case.') }),
   answers: [
     {

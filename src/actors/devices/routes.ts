@@ -55,6 +55,7 @@ const listDevices = defineRoute({
   method: 'GET',
   path: '/api/v1/devices',
   callers: ['viewer'],
+  worksWithoutPolicy: true,
   query: fields({
     ...devicePages.query,
     ...staleQuery,
@@ -106,6 +107,7 @@ const getDevice = defineRoute({
   method: 'GET',
   path: '/api/v1/devices/{id}',
   callers: ['viewer'],
+  worksWithoutPolicy: true,
   pathParameters: byId,
   answers: [{ status: 200, description: 'The device.', body: device }],
   problems: [deviceProblems.device_not_found],
@@ -123,6 +125,8 @@ const revokeDevice = defineRoute({
   path: '/api/v1/devices/{id}/revoke',
   callers: ['admin'],
   repeat: 'safe',
+  fencing: 'removal',
+  worksWithoutPolicy: true,
   pathParameters: byId,
   body: {
     struct: fields({ reason: name('Human-readable reason.') }),
@@ -153,6 +157,8 @@ const rotateDevice = defineRoute({
   path: '/api/v1/devices/{id}/rotate',
   callers: ['device', 'admin'],
   repeat: 'numbered',
+  fencing: 'grant',
+  versionedAs: 'device',
   // A killed device may still rotate, and the write checks the credential again under its lock.
   verifiesDeviceCredential: true,
   pathParameters: byId,

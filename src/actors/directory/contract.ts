@@ -156,7 +156,7 @@ export const directory = actor(
      * them as they were.
      */
     reviewLeavers: write<void, void>({ usesReserve: true }),
-    /** The version of a user, or of any other object in `versioned-writes.ts`. */
+    /** The version of a user, or of any other object that a route is `versionedAs`. */
     versionOf: read<string, string>(),
     isRequired: read<void, boolean>(),
     /** Whether SCIM has provisioned users, while others can have access too. */

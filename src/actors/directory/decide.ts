@@ -1,7 +1,7 @@
 /** Maps each write of the directory actor to the function that decides it. */
 
 import type { Writes } from '#storage/writes/actor-parts.js';
-import { requireUnchanged } from '#storage/writes/object-versions.js';
+import { requireInOrder } from '#storage/writes/object-versions.js';
 import type { CombinedDraft } from './combined-draft.js';
 import type { directory } from './contract.js';
 import { deprovisionAll, reinstateAll, signOutAll } from './linked-users.js';
@@ -16,7 +16,7 @@ export const decideUsers: Writes<typeof directory, CombinedDraft> = {
   reinstate: reinstateAll,
   signOut: signOutAll,
   require: ({ users, unit }, input) => {
-    if (!input.isRequired) requireUnchanged(unit, input);
+    if (!input.isRequired) requireInOrder(unit, input);
     return users.require(input.isRequired, input.by);
   },
   relink,

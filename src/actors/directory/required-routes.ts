@@ -54,6 +54,8 @@ export function requiredRoutes(unprovisioned: ListUsers) {
     method: 'PUT',
     callers: ['admin'],
     repeat: 'safe',
+    fencing: 'mixed',
+    versionedAs: 'directory',
     body: { struct: fields({ required }), example: { required: false } },
     handle: async (call, { ask }) => {
       const input = { isRequired: call.body.required, ...asAdmin(call) };

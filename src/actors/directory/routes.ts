@@ -35,6 +35,7 @@ function getUser(sources: UserSources) {
     method: 'GET',
     path: '/api/v1/users/{user}',
     callers: ['viewer'],
+    worksWithoutPolicy: true,
     caching: 'entity-tag',
     handle: async ({ path }, context) =>
       receiptOf(context, await context.ask(directory).get(path.user), sources),
@@ -55,6 +56,9 @@ function changeStatus(verb: keyof typeof SUMMARIES, sources: UserSources) {
     path: `/api/v1/users/{user}/${verb}`,
     callers: ['admin'],
     repeat: 'safe',
+    fencing: verb === 'reinstate' ? 'grant' : 'removal',
+    versionedAs: 'user',
+    worksWithoutPolicy: true,
     problems: verb === 'reinstate' ? [directoryProblems.user_not_in_directory] : [],
     body: { struct: fields({ reason }), example: { reason: 'Requested by her manager.' } },
     handle: async (call, context) => {
@@ -80,6 +84,8 @@ function relinkUser(sources: UserSources) {
     path: '/api/v1/users/{user}/relink',
     callers: ['admin'],
     repeat: 'safe',
+    fencing: 'grant',
+    versionedAs: 'user',
     problems: [...RELINK_PROBLEMS, ...Object.values(bindingProblems)],
     body: {
       struct: fields({
@@ -121,6 +127,7 @@ function relinkAllUsers(sources: UserSources) {
     path: '/api/v1/directory/relink',
     callers: ['admin'],
     repeat: 'slow',
+    fencing: 'grant',
     problems: RELINK_PROBLEMS,
     body: { struct: fields({ reason }), example: { reason: 'We moved to another provider.' } },
     answers: [

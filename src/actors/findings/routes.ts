@@ -21,6 +21,7 @@ const reportFinding = defineRoute({
   path: PATH,
   callers: ['gateway'],
   repeat: 'safe',
+  fencing: 'none',
   isReceipt: true,
   body: {
     struct: findingReport,
@@ -88,6 +89,7 @@ const closeFinding = defineRoute({
   callers: ['session', 'admin'],
   sample: { id: `sec_${'5b'.repeat(24)}` },
   repeat: 'safe',
+  fencing: 'none',
   pathParameters: fields({ id: findingId }),
   body: { struct: fields({ resolution }), example: { resolution: 'rotated' } },
   answers: [{ status: 200, description: 'The closed finding.', body: finding }],

@@ -198,7 +198,9 @@ class FleetParts implements StreamParts<typeof fleet, FleetState, FleetDraft> {
    * gateways end running calls.
    */
   private policyAwaited(): Failure | undefined {
-    return this.environment.settings.isAwaited ? problemFailure(httpProblems.stale) : undefined;
+    return this.environment.settings.isAwaited
+      ? problemFailure(httpProblems.policy_awaited)
+      : undefined;
   }
 
   /**

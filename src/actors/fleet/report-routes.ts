@@ -77,6 +77,7 @@ const putReport = defineRoute({
   callers: ['device', 'gateway', 'agent'],
   sites: ['devices'],
   repeat: 'slow',
+  fencing: 'none',
   // Devices are verified after the pacer, so that a group of reports shares one catch-up read.
   verifiesDeviceCredential: true,
   isReceipt: true,

@@ -37,6 +37,8 @@ export const reportOutage = defineRoute({
   path: '/api/v1/outage-reports',
   callers: ['gateway'],
   repeat: 'safe',
+  fencing: 'none',
+  worksWithoutPolicy: true,
   isReceipt: true,
   isFrequent: true,
   body: {

@@ -41,6 +41,8 @@ const createGateway = defineRoute({
   path: '/api/v1/gateways',
   callers: ['admin'],
   repeat: 'numbered',
+  fencing: 'grant',
+  worksWithoutPolicy: true,
   body: {
     struct: fields({ name: name('A display name.') }),
     example: { name: 'edge' },
@@ -74,6 +76,7 @@ const listGateways = defineRoute({
   method: 'GET',
   path: '/api/v1/gateways',
   callers: ['viewer'],
+  worksWithoutPolicy: true,
   query: fields({ ...gatewayPages.query, ...staleQuery, behind: optional(trueOrFalse) }),
   answers: [
     {
@@ -108,6 +111,9 @@ const rotateGateway = defineRoute({
   path: '/api/v1/gateways/{id}/rotate',
   callers: ['admin'],
   repeat: 'numbered',
+  fencing: 'grant',
+  versionedAs: 'gateway',
+  worksWithoutPolicy: true,
   pathParameters: byId,
   body: {
     struct: fields({
@@ -151,6 +157,8 @@ const removeGateway = defineRoute({
   path: '/api/v1/gateways/{id}',
   callers: ['admin'],
   repeat: 'safe',
+  fencing: 'removal',
+  worksWithoutPolicy: true,
   pathParameters: byId,
   answers: [
     {

@@ -8,6 +8,7 @@ import { problemError } from '#runtime/problem.js';
 import { type Loss, lossKey } from '#storage/lost-writes.js';
 import type { Writes } from '#storage/writes/actor-parts.js';
 import { SERVER } from '#storage/writes/audit-event-kinds.js';
+import { requireInOrder } from '#storage/writes/object-versions.js';
 import { storedName } from '#summaries/displayed-names.js';
 import type {
   Kill,
@@ -121,6 +122,9 @@ function kill(draft: KillListDraft, input: Kill): Killed {
   const isNewer = (target: KillTarget) => seen !== undefined && isKilledSince(draft, target, seen);
   if (targets.some((target) => wouldShorten(draft, { ...input, ...target }) && isNewer(target))) {
     throw problemError(killListProblems.kill_changed);
+  }
+  if (targets.some((target) => wouldShorten(draft, { ...input, ...target }))) {
+    requireInOrder(draft.unit, input);
   }
   const killed = killOne(draft, input);
   for (const other of targets.slice(1)) {

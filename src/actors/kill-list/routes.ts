@@ -32,6 +32,7 @@ const getKillList = defineRoute({
   method: 'GET',
   path: '/api/v1/kill-list',
   callers: ['gateway', 'viewer'],
+  worksWithoutPolicy: true,
   answers: [
     {
       status: 200,
@@ -59,6 +60,8 @@ const kill = defineRoute({
   callers: ['admin'],
   sample: { kind: 'device' },
   repeat: 'safe',
+  fencing: 'mixed',
+  worksWithoutPolicy: true,
   pathParameters: byTarget,
   query: fields({
     shorten: optional(
@@ -103,6 +106,8 @@ const lift = defineRoute({
   callers: ['admin'],
   sample: { kind: 'device' },
   repeat: 'safe',
+  fencing: 'grant',
+  worksWithoutPolicy: true,
   pathParameters: byTarget,
   query: fields({
     seen: SEEN,

@@ -12,6 +12,7 @@ const listLeases = defineRoute({
   method: 'GET',
   path: '/api/v1/leases',
   callers: ['viewer'],
+  worksWithoutPolicy: true,
   answers: [
     {
       status: 200,
@@ -28,6 +29,7 @@ const listTerms = defineRoute({
   method: 'GET',
   path: '/api/v1/leases/{lease}/terms',
   callers: ['viewer'],
+  worksWithoutPolicy: true,
   sample: { lease: 'controller' },
   pathParameters: byLease,
   answers: [
@@ -50,6 +52,8 @@ const stepDown = defineRoute({
   method: 'POST',
   path: '/api/v1/leases/{lease}/step-down',
   callers: ['admin'],
+  fencing: 'none',
+  worksWithoutPolicy: true,
   sample: { lease: 'controller' },
   pathParameters: byLease,
   answers: [

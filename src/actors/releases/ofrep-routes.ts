@@ -47,6 +47,7 @@ const shared = {
   method: 'POST',
   callers: ['gateway'],
   repeat: 'safe',
+  fencing: 'none',
   verifiesGatewayToken: true,
   isFrequent: true,
   dialect,

@@ -102,6 +102,8 @@ function commandRoutes(kind: TrialKind, title: string) {
     path: `/api/v1/${kind}s/{name}/approve`,
     callers: ['approver'],
     repeat: 'safe',
+    // The run and the step in the body order it.
+    fencing: 'none',
     pathParameters: byName,
     body: {
       struct: fields({
@@ -132,6 +134,8 @@ function commandRoutes(kind: TrialKind, title: string) {
       path: `/api/v1/${kind}s/{name}/${command}`,
       callers: ['admin'],
       repeat: 'safe',
+      fencing: command === 'pause' || command === 'rollback' ? 'removal' : 'grant',
+      versionedAs: kind,
       pathParameters: byName,
       body: {
         struct: fields({ reason }),

@@ -52,6 +52,7 @@ const putReport = defineRoute({
   callers: ['gateway'],
   sample: { reporter: '7' },
   repeat: 'safe',
+  fencing: 'none',
   verifiesGatewayToken: true,
   isFrequent: true,
   pathParameters: fields({
@@ -124,6 +125,7 @@ const addObservations = defineRoute({
   path: '/api/v1/runs/{run}/observations',
   callers: ['gateway'],
   repeat: 'safe',
+  fencing: 'none',
   verifiesGatewayToken: true,
   isFrequent: true,
   pathParameters: fields({ run: name('The run ID.') }),

@@ -83,6 +83,7 @@ const createRequest = defineRoute({
   callers: ['session', 'device', 'admin'],
   sites: [],
   repeat: 'safe',
+  fencing: 'none',
   body: {
     struct: fields({
       kind: accessRequest.schema.kind,
@@ -276,6 +277,8 @@ function decideRoute(word: keyof typeof DECIDING) {
     path: `/api/v1/requests/{id}/${word}`,
     callers: ['approver'],
     repeat: 'safe',
+    fencing: word === 'approve' ? 'grant' : 'removal',
+    worksWithoutPolicy: word !== 'approve',
     pathParameters: byId,
     body: { ...reasoned, example: { reason: 'She is on call tonight.' } },
     answers: [{ status: 200, description: 'The updated request.', body: accessRequest }],
@@ -315,6 +318,8 @@ const grantException = defineRoute({
   path: '/api/v1/exceptions',
   callers: ['admin'],
   repeat: 'safe',
+  fencing: 'grant',
+  versionedAs: 'exception',
   body: {
     struct: fields({
       rule: name('The rule’s `@id`.'),
@@ -353,6 +358,8 @@ const endRequest = defineRoute({
   callers: ['session', 'device', 'approver'],
   sites: [],
   repeat: 'safe',
+  fencing: 'removal',
+  worksWithoutPolicy: true,
   pathParameters: byId,
   body: { ...reasoned, example: { reason: 'The work is done.' } },
   answers: [{ status: 200, description: 'The updated request.', body: accessRequest }],

@@ -7,7 +7,7 @@ import { teamsFile } from '#policy/files/teams-file.js';
 import { DAY_MS } from '#runtime/time/units.js';
 import type { AcceptedSettings } from '#storage/writes/accepted-settings.js';
 import { eventTime, SERVER } from '#storage/writes/audit-event-kinds.js';
-import { requireUnchanged } from '#storage/writes/object-versions.js';
+import { requireInOrder } from '#storage/writes/object-versions.js';
 import {
   afterSignIn,
   DEFAULT_MAX_AGE_MS,
@@ -49,7 +49,7 @@ export function extendSignIns(draft: SessionsDraft, input: ExtendSignIns): numbe
   const { extension, limit, hasDefault } = draft.state.peopleGroups.signIns;
   const ofDefault = signInMaxAgeMs === undefined && hasDefault ? limit : undefined;
   const untilMs = unit.nowMs + input.ms;
-  if (untilMs > ((ofDefault ?? extension)?.untilMs ?? 0)) requireUnchanged(unit, input);
+  if (untilMs > ((ofDefault ?? extension)?.untilMs ?? 0)) requireInOrder(unit, input);
   const data = { until: eventTime(untilMs), reason: input.reason };
   unit.evidence.record({ kind: 'sign-ins.extended', by: input.by, data });
   if (ofDefault === undefined) {

@@ -23,6 +23,7 @@ const listSessions = defineRoute({
   method: 'GET',
   path: '/api/v1/sessions',
   callers: ['session', 'admin'],
+  worksWithoutPolicy: true,
   query: fields({ ...pages.query, user: optional(userName()) }),
   answers: [
     {
@@ -53,6 +54,8 @@ const revokeSessions = defineRoute({
   path: '/api/v1/sessions/revoke',
   callers: ['session', 'admin'],
   repeat: 'safe',
+  fencing: 'removal',
+  worksWithoutPolicy: true,
   body: {
     struct: fields({
       user: optional(userName()),
@@ -95,6 +98,8 @@ const extendSignIns = defineRoute({
   path: '/api/v1/sessions/extend',
   callers: ['admin'],
   repeat: 'safe',
+  fencing: 'mixed',
+  versionedAs: 'sign-ins',
   body: {
     struct: fields({
       seconds: integerBetween(

@@ -21,6 +21,7 @@ const reportIds = defineRoute({
   path: PATH,
   callers: ['gateway'],
   repeat: 'safe',
+  fencing: 'none',
   isReceipt: true,
   isFrequent: true,
   body: {
@@ -43,6 +44,7 @@ const lookUpIds = defineRoute({
   path: `${PATH}/lookups`,
   callers: ['gateway'],
   repeat: 'safe',
+  fencing: 'none',
   isFrequent: true,
   asks: 'read',
   body: {

@@ -80,6 +80,7 @@ async function page(call: AnyCall, { signIn }: RouteContext): Promise<Answer> {
 const STATIC = {
   method: 'GET',
   callers: ['anyone'],
+  worksWithoutPolicy: true,
   caching: 'entity-tag',
   readsHeaders: ['accept-encoding'],
 } as const;

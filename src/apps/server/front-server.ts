@@ -41,6 +41,7 @@ import { idle } from '#http/front/drain.js';
 import type { CreateHttpServer, HttpServer } from '#http/front/http-server.js';
 import { LoadShedding } from '#http/front/load-shedding.js';
 import { serverHost } from '#http/front/server-host.js';
+import { StallWatch } from '#http/front/stall-watch.js';
 import { FrontMetrics, type FrontSnapshot } from '#http/metrics/front-metrics.js';
 import { catalogOf } from '#http/problems/catalog.js';
 import { errorsPage } from '#http/problems/errors-page.js';
@@ -57,6 +58,7 @@ import { errorReporter } from './admissions/error-reports.js';
 import { hookAuthenticator } from './agent-sign-in/hook-authenticator.js';
 import { deviceAuthenticator } from './device-authenticator.js';
 import { createModuleServices, type ModuleServices } from './module-services.js';
+import { awaitedProblemOf } from './policy/policy-gate.js';
 import { AUTHENTICATIONS } from './routes.js';
 import type { FrontOptions, FrontServices } from './services.js';
 import { shedsConnections } from './shed-connections.js';
@@ -86,6 +88,7 @@ export class FrontServer {
   /** What every request needs, whatever its route: metrics, log, request IDs and load shedding. */
   private readonly host: ExchangeHost;
   private readonly connectionLimit: ConnectionLimit;
+  private readonly stalls: StallWatch;
   private isDraining = false;
   /**
    * Set while readiness calls for responses to close their connections, so that clients move on.
@@ -114,6 +117,7 @@ export class FrontServer {
     this.adminTokens = new AdminTokens(options.adminTokens);
     this.directoryTokens = new AdminTokens(options.directoryTokens);
     this.holders = new TokenHolders(services.ask, services.clock);
+    this.stalls = new StallWatch(services.clock);
     const { metrics } = this;
     const { log, clock } = services;
     const sendAsks = (): void => services.sendAsks();
@@ -187,6 +191,7 @@ export class FrontServer {
     const port = await this.http.listen(host, this.options.port);
     if (port === undefined) throw new Error(`cannot listen on ${host}:${this.options.port}`);
     this.port = port;
+    this.stalls.start();
     this.push.start();
     for (const forwardAuth of this.forwardAuths.values()) forwardAuth.start();
     return { port };
@@ -224,6 +229,7 @@ export class FrontServer {
     if (this.state === 'closed') return;
     this.stopAccepting();
     this.state = 'closed';
+    this.stalls.stop();
     this.push.stop();
     for (const forwardAuth of this.forwardAuths.values()) forwardAuth.stop();
     this.http.close();
@@ -326,6 +332,8 @@ export class FrontServer {
         services.clock,
       ),
       failures: services.ask(limiter),
+      stalls: this.stalls,
+      gate: (route) => (services.settings.isAwaited ? awaitedProblemOf(route) : undefined),
     });
     this.http.route('/api/*', (request) => server.serveApi(request));
     this.http.route('/*', (request) => server.serve(request));

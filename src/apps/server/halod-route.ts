@@ -22,6 +22,7 @@ export const halodRoute = defineRoute({
   callers: ['anyone'],
   sites: ['devices', 'agents'],
   repeat: 'slow',
+  worksWithoutPolicy: true,
   caching: 'entity-tag',
   answers: [
     { status: 200, description: 'The file.', mediaType: 'text/javascript', body: string() },

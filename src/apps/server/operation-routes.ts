@@ -33,6 +33,7 @@ const openApi = defineRoute({
   method: 'GET',
   path: '/openapi.json',
   callers: ['anyone'],
+  worksWithoutPolicy: true,
   answers: [
     { status: 200, description: 'The OpenAPI document.', body: record(string(), unknown()) },
   ],
@@ -46,6 +47,7 @@ const errors = defineRoute({
   method: 'GET',
   path: '/docs/errors',
   callers: ['anyone'],
+  worksWithoutPolicy: true,
   answers: [{ status: 200, description: 'An HTML page.', mediaType: 'text/html', body: string() }],
   caching: 'entity-tag',
   handle: (_call, { errorsPage }) => ({ status: 200, headers: PAGE_HEADERS, ...errorsPage() }),
@@ -76,6 +78,7 @@ function statusRoute<Path extends string>(path: Path, operationId: string) {
     method: 'GET',
     path,
     callers: ['viewer'],
+    worksWithoutPolicy: true,
     answers: [{ status: 200, description: 'The replica’s status.', body: statusShape }],
     // Includes readiness, because everything else can look healthy during a storage outage.
     handle: async (_call, { readiness, status }) => {

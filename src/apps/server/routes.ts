@@ -68,6 +68,7 @@ import { signInRoutes } from '#actors/sessions/sign-in/routes.js';
 import { storedIdRoutes } from '#actors/stored-ids/routes.js';
 import { acceptsSessions } from '#http/callers/caller-kinds.js';
 import { type Catalog, catalogOf } from '#http/problems/catalog.js';
+import { httpProblems } from '#http/problems/problems.js';
 import type { AuthenticationRoute, OperationsOf, Route } from '#http/routes/route.js';
 import { connectionRoute } from './admissions/connection-route.js';
 import { admissionRoute } from './admissions/routes.js';
@@ -86,6 +87,7 @@ import type { ModuleName } from './modules.js';
 import { nameRoutes } from './names/routes.js';
 import { operationRoutes } from './operation-routes.js';
 import { overviewRoutes } from './overview/routes.js';
+import { awaitedProblemOf } from './policy/policy-gate.js';
 import { activePolicyRoutes } from './policy/routes.js';
 import { STOPPED_CALL } from './policy/stopped-call.js';
 import { personFilter } from './search/person-filter.js';
@@ -219,9 +221,12 @@ export const ROUTES: readonly Route[] = [
   ...OTHER_ROUTES,
   // This route stays out of `Operations`, from which its handler's types derive.
   hookRoute,
-].map((route) =>
-  withUsageProblems(withAgentProblems(withDeviceProblems(withSessionProblems(route)))),
-);
+]
+  .map(withAwaitedProblem)
+  .map(withSessionProblems)
+  .map(withDeviceProblems)
+  .map(withAgentProblems)
+  .map(withUsageProblems);
 
 type ModuleRoute = (typeof MODULE_APIS)[keyof typeof MODULE_APIS]['routes'][number];
 
@@ -229,9 +234,17 @@ declare module '#client/api/operations.js' {
   interface Operations extends OperationsOf<ModuleRoute | (typeof OTHER_ROUTES)[number]> {}
 }
 
+function withAwaitedProblem(route: Route): Route {
+  const problem = awaitedProblemOf(route);
+  return problem === undefined ? route : { ...route, problems: [...route.problems, problem] };
+}
+
 function withDeviceProblems(route: Route): Route {
   if (!route.callers.includes('device') || route.verifiesDeviceCredential) return route;
-  return { ...route, problems: [...route.problems, ...DEVICE_REJECTIONS] };
+  return {
+    ...route,
+    problems: [...route.problems, ...DEVICE_REJECTIONS, httpProblems.policy_awaited],
+  };
 }
 
 function withUsageProblems(route: Route): Route {

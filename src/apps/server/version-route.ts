@@ -9,6 +9,7 @@ export const versionRoute = defineRoute({
   method: 'GET',
   path: '/api/v1/versions',
   callers: ['session', 'viewer'],
+  worksWithoutPolicy: true,
   sample: { object: 'user/ann' },
   query: fields({
     object: textLike(

@@ -37,6 +37,7 @@ export function jobRoutes(worker: Pick<Worker, 'take'>, killed: Pick<Killed, 'is
       method: 'POST',
       path: '/api/v1/shadow-jobs',
       callers: ['admin'],
+      fencing: 'none',
       isFrequent: true,
       body: {
         struct: fields({

@@ -122,3 +122,27 @@ export const ROUTE_TABLE: Readonly<Record<string, readonly string[]>> = {
     'POST /api/v1/policy/edits/preview',
   ],
 };
+
+/** The routes that have `versionedAs`, each with that kind of object and its `fencing`. */
+export const VERSIONED_ROUTES = [
+  ['DELETE /api/v1/budgets/*/limits/*', 'limit', 'mixed'],
+  ['POST /api/v1/api-keys/*/change', 'key', 'mixed'],
+  ['POST /api/v1/api-keys/*/rotate', 'key', 'grant'],
+  ['POST /api/v1/devices/*/rotate', 'device', 'grant'],
+  ['POST /api/v1/exceptions', 'exception', 'grant'],
+  ['POST /api/v1/experiments/*/pause', 'experiment', 'removal'],
+  ['POST /api/v1/experiments/*/restart', 'experiment', 'grant'],
+  ['POST /api/v1/experiments/*/resume', 'experiment', 'grant'],
+  ['POST /api/v1/experiments/*/rollback', 'experiment', 'removal'],
+  ['POST /api/v1/gateways/*/rotate', 'gateway', 'grant'],
+  ['POST /api/v1/rollouts/*/pause', 'rollout', 'removal'],
+  ['POST /api/v1/rollouts/*/restart', 'rollout', 'grant'],
+  ['POST /api/v1/rollouts/*/resume', 'rollout', 'grant'],
+  ['POST /api/v1/rollouts/*/rollback', 'rollout', 'removal'],
+  ['POST /api/v1/sessions/extend', 'sign-ins', 'mixed'],
+  ['POST /api/v1/users/*/deprovision', 'user', 'removal'],
+  ['POST /api/v1/users/*/reinstate', 'user', 'grant'],
+  ['POST /api/v1/users/*/relink', 'user', 'grant'],
+  ['PUT /api/v1/budgets/*/limits/*', 'limit', 'mixed'],
+  ['PUT /api/v1/directory', 'directory', 'mixed'],
+] as const;

@@ -3,49 +3,36 @@
  * after its caller gave up, and that must not undo a later decision. So each of these writes gives
  * its object a new version, and a client sends the version that it saw just before.
  *
- * The server and the clients share this table, so that they agree on each object's name.
+ * The server and the clients share this code, so that they agree on each object's name.
  */
 import { findRoute, segmentsOf } from './route-repeats.js';
+import { VERSIONED_ROUTES } from './route-table.js';
 
 /** The query parameter with the version that the caller saw. */
 export const SEEN_PARAMETER = 'seen';
 
 /**
- * When a write is rejected for an outdated version: `always`, only if its actor finds that it
- * `widens` access, or `never`, because it takes access away.
+ * What keeps a write from undoing a later one. A write is out of order if its `seen` is outdated,
+ * or if it has none and is late (`http/routes/late-writes.ts`).
+ * - `grant`: it gives access, replaces a secret or ends a safeguard. Out of order, it is rejected.
+ * - `mixed`: it can give access or take it away. If it gives, its actor calls `requireInOrder`.
+ * - `removal`: it only takes access away, so it always applies.
+ * - `none`: it undoes no decision, as with a report. Hooks, admissions and token exchanges count
+ *   too, because they only use the access that exists when they run.
  */
-export type VersionCheck = 'always' | 'widens' | 'never';
+export type Fencing = 'grant' | 'mixed' | 'removal' | 'none';
 
 export interface VersionedWrite {
   readonly object: string;
-  readonly check: VersionCheck;
+  readonly fencing: Fencing;
 }
 
-/** Each route, its kind of object and its check. The parameters (`*`) identify the object. */
-const ROUTES = (
-  [
-    ['POST /api/v1/api-keys/*/change', 'key', 'widens'],
-    ['POST /api/v1/api-keys/*/rotate', 'key', 'always'],
-    ['DELETE /api/v1/budgets/*/limits/*', 'limit', 'widens'],
-    ['PUT /api/v1/budgets/*/limits/*', 'limit', 'widens'],
-    ['POST /api/v1/devices/*/rotate', 'device', 'always'],
-    ['PUT /api/v1/directory', 'directory', 'widens'],
-    ['POST /api/v1/exceptions', 'exception', 'always'],
-    ['POST /api/v1/experiments/*/pause', 'experiment', 'never'],
-    ['POST /api/v1/experiments/*/restart', 'experiment', 'always'],
-    ['POST /api/v1/experiments/*/resume', 'experiment', 'always'],
-    ['POST /api/v1/experiments/*/rollback', 'experiment', 'never'],
-    ['POST /api/v1/gateways/*/rotate', 'gateway', 'always'],
-    ['POST /api/v1/rollouts/*/pause', 'rollout', 'never'],
-    ['POST /api/v1/rollouts/*/restart', 'rollout', 'always'],
-    ['POST /api/v1/rollouts/*/resume', 'rollout', 'always'],
-    ['POST /api/v1/rollouts/*/rollback', 'rollout', 'never'],
-    ['POST /api/v1/sessions/extend', 'sign-ins', 'widens'],
-    ['POST /api/v1/users/*/deprovision', 'user', 'never'],
-    ['POST /api/v1/users/*/reinstate', 'user', 'always'],
-    ['POST /api/v1/users/*/relink', 'user', 'always'],
-  ] as const
-).map(([route, kind, check]) => ({ segments: route.split('/'), kind, check }));
+/** A route's parameters (`*`) identify its object. */
+const ROUTES = VERSIONED_ROUTES.map(([route, kind, fencing]) => ({
+  segments: route.split('/'),
+  kind,
+  fencing,
+}));
 
 /** Names an object. Spellings that the server treats as one get the same name. */
 export function objectName(kind: string, ...ids: readonly string[]): string {
@@ -61,10 +48,10 @@ export function versionedWrite(
   const sent = segmentsOf(method, url);
   const route = findRoute(ROUTES, sent);
   if (route === undefined) return undefined;
-  const { segments, kind, check } = route;
+  const { segments, kind, fencing } = route;
   const ids = sent.filter((_, at) => segments[at] === '*').map(decodeURIComponent);
   const { user = '', rule = '' } = (body ?? {}) as { user?: string; rule?: string };
-  return { object: objectName(kind, ...(kind === 'exception' ? [user, rule] : ids)), check };
+  return { object: objectName(kind, ...(kind === 'exception' ? [user, rule] : ids)), fencing };
 }
 
 /**
@@ -77,7 +64,7 @@ export async function withSeenVersion(
 ): Promise<string> {
   const write = versionedWrite(method, url, body);
   const seen =
-    write === undefined || write.check === 'never' ? undefined : await read(write.object);
+    write === undefined || write.fencing === 'removal' ? undefined : await read(write.object);
   if (seen === undefined) return url;
   return `${url}${url.includes('?') ? '&' : '?'}${SEEN_PARAMETER}=${encodeURIComponent(seen)}`;
 }

@@ -74,6 +74,7 @@ const NO_EFFECT_CODES = new Set([
   'deadline_exceeded',
   'store_unavailable',
   'budgets_awaited',
+  'policy_awaited',
   'store_full',
 ]);
 

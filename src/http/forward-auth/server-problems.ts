@@ -8,5 +8,6 @@ export const SERVER_PROBLEMS = [
   httpProblems.deadline_exceeded,
   httpProblems.actor_restarted,
   httpProblems.stale,
+  httpProblems.policy_awaited,
   httpProblems.internal_error,
 ] as const;

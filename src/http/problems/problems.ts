@@ -197,6 +197,15 @@ export const httpProblems = problems({
       'Returned by `/readyz`, and by `halo-shadow` for jobs.',
     usualCause: 'Startup, shutdown, or storage that is not writable.',
   },
+  policy_awaited: {
+    status: 503,
+    title: 'Policy not loaded yet',
+    detail: 'The policy directory has not been loaded yet.',
+    retryAfterSeconds: RETRY_AFTER_SECONDS,
+    meaning: 'This replica has not loaded a valid policy since it started. Nothing was changed.',
+    usualCause:
+      'The replica just started, or a policy file is invalid. Run `halo policy check DIR`.',
+  },
   overloaded: {
     status: 503,
     title: 'Server overloaded',

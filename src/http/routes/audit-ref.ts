@@ -3,9 +3,10 @@
  * wrapped, so that every handler reports that event's ID (its ref) in `x-halo-evidence` without
  * code of its own.
  */
-import type { ActorContract, Ask, Client } from '#runtime/actors/contract.js';
+import type { Ask } from '#runtime/actors/contract.js';
 import { isAudited } from '#storage/writes/audited-response.js';
 import { acceptsSessions } from '../callers/caller-kinds.js';
+import { wrapCallerWrites } from './caller-writes.js';
 import type { Route } from './route.js';
 
 export const AUDIT_REF_HEADER = 'x-halo-evidence';
@@ -20,22 +21,10 @@ export function reportsAuditRef({ method, callers, isFrequent }: Route): boolean
 
 /** Like `ask`, but each write that names its caller passes its audit ref to `onRef`. */
 export function askWithRefs(ask: Ask, onRef: (ref: string) => void): Ask {
-  return <C extends ActorContract>(contract: C) => {
-    const client = ask(contract) as unknown as Record<string, (payload: unknown) => unknown>;
-    const audited = { ...client };
-    for (const [kind, { type }] of Object.entries(contract.calls)) {
-      if (type !== 'write') continue;
-      audited[kind] = async (payload) => {
-        const hasCaller =
-          typeof payload === 'object' &&
-          payload !== null &&
-          ('by' in payload || 'caller' in payload);
-        const result = await client[kind]?.(hasCaller ? { ...payload, wantsRef: true } : payload);
-        if (!isAudited(result)) return result;
-        onRef(result.auditRef);
-        return result.answer;
-      };
-    }
-    return audited as unknown as Client<C>;
-  };
+  return wrapCallerWrites(ask, async (payload, write) => {
+    const result = await write({ ...payload, wantsRef: true });
+    if (!isAudited(result)) return result;
+    onRef(result.auditRef);
+    return result.answer;
+  });
 }

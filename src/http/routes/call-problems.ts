@@ -1,5 +1,5 @@
 /** The errors that a route can return because it calls an actor. */
-import { versionedWrite } from '#client/repeats/versioned-writes.js';
+import type { Fencing } from '#client/repeats/versioned-writes.js';
 import type { Problem } from '#runtime/problem.js';
 import { idempotencyProblems } from '#storage/writes/idempotency-problems.js';
 import { httpProblems } from '../problems/problems.js';
@@ -22,7 +22,17 @@ export const PROBLEMS_BY_CALL_KIND = {
   mutation: [...ACTOR_CALL_PROBLEMS, ...MUTATING],
 };
 
+interface Fenced {
+  readonly fencing?: Fencing | undefined;
+  readonly versionedAs?: string | undefined;
+}
+
+/** Whether the route can reject a write that is out of order. */
+export function mayGrant({ fencing }: Fenced): boolean {
+  return fencing === 'grant' || fencing === 'mixed';
+}
+
 /** Whether the route can reject a write whose caller saw an outdated version. */
-export function checksVersion({ method, path }: Record<'method' | 'path', string>): boolean {
-  return (versionedWrite(method, path)?.check ?? 'never') !== 'never';
+export function checksVersion(route: Fenced): boolean {
+  return route.versionedAs !== undefined && mayGrant(route);
 }

@@ -86,7 +86,8 @@ export class Exchange {
   problemLink: PageLink | undefined;
   ref: string | undefined;
   private about: string | undefined;
-  private readonly startedMs: number;
+  /** When the request's head was read, on the monotonic clock. */
+  readonly startedMs: number;
   /** The peer's address is copied, because the front end loses it when the client disconnects. */
   private readonly address: ArrayBuffer;
   private ended = false;

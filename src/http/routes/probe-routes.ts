@@ -28,6 +28,7 @@ const healthz = defineRoute({
   method: 'GET',
   path: '/healthz',
   callers: ['anyone'],
+  worksWithoutPolicy: true,
   answers: [{ status: 200, description: 'Alive.', body: fields({ status: enums(['ok']) }) }],
   handle: () => ({ status: 200, body: { status: 'ok' } }),
 });
@@ -38,6 +39,7 @@ const readyz = defineRoute({
   method: 'GET',
   path: '/readyz',
   callers: ['anyone'],
+  worksWithoutPolicy: true,
   answers: [{ status: 200, description: 'Ready.', body: fields({ status: enums(['ready']) }) }],
   problems: [httpProblems.not_ready],
   handle: (_call, { readiness }) => {

@@ -5,6 +5,7 @@
 
 import type { ActorRef } from '#runtime/actors/ask.js';
 import { describe } from '#runtime/failure.js';
+import type { Problem } from '#runtime/problem.js';
 import { isStale } from '#runtime/streams/freshness.js';
 import { type ReadAhead, readAhead } from '#runtime/streams/read-ahead.js';
 import {
@@ -25,12 +26,15 @@ import {
 import type { UserCallers } from '../callers/user-callers.js';
 import type { HttpRequest } from '../front/http-server.js';
 import { NEVER_SHED_BYTES_MAX, ROUTE_WEIGHT } from '../front/load-shedding.js';
+import type { StallWatch } from '../front/stall-watch.js';
 import type { RequestCounter } from '../metrics/front-metrics.js';
 import { HttpProblem } from '../problems/problem-details.js';
 import { httpProblems } from '../problems/problems.js';
 import { askWithRefs, reportsAuditRef } from './audit-ref.js';
+import { mayGrant } from './call-problems.js';
 import type { Dialect } from './dialect.js';
 import { Exchange, type ExchangeHost, problemOf } from './exchange.js';
+import { askInTime } from './late-writes.js';
 import {
   type Answer,
   BODY_BYTES_MAX,
@@ -56,6 +60,13 @@ export interface RouteServerOptions {
    */
   readonly sessions?: UserCallers;
   readonly failures: FailureCounter;
+  /** A program without routes that give access omits it. */
+  readonly stalls?: StallWatch;
+  /**
+   * Returns the error of a route that cannot be served yet. It is checked after the caller, so that
+   * a killed or revoked one does not take its rejection for an outage.
+   */
+  readonly gate?: (route: Route) => Problem | undefined;
 }
 
 /** The route label of requests that were shed before routing. */
@@ -195,7 +206,7 @@ export class RouteServer {
   private async handle(accepted: AcceptedCall, bytes: Buffer): Promise<void> {
     const { call, bearer, session } = accepted;
     const { exchange, route } = call;
-    const { host, bearers, sessions } = this.options;
+    const { host, bearers, sessions, stalls, gate } = this.options;
     try {
       const { precondition } = route;
       const detail = precondition?.faultOf(exchange.header(precondition.header));
@@ -216,7 +227,10 @@ export class RouteServer {
       const confirming = bearers.admin?.confirm?.(call.caller, route);
       if (confirming !== undefined) await confirming;
       freshSinceMs = Math.min(freshSinceMs, ahead?.sinceMs ?? freshSinceMs);
-      const context = this.contextOf(call, ahead);
+      const unavailable = gate?.(route);
+      if (unavailable !== undefined) throw new HttpProblem(unavailable);
+      let context = this.contextOf(call, ahead);
+      if (mayGrant(route)) context = { ...context, ask: await askInTime(call, context, stalls) };
       let answer = await route.handle(call as unknown as Parameters<Route['handle']>[0], context);
       if (exchange.hasEnded) return;
       if (

@@ -6,6 +6,7 @@
 import type { Struct } from 'superstruct';
 import type { Party } from '#audit/format/event.js';
 import { defaultRepeat, type Repeat } from '#client/repeats/route-repeats.js';
+import type { Fencing } from '#client/repeats/versioned-writes.js';
 import type { Job } from '#identity/job.js';
 import { mayActAs, type Role, type TemporaryRoles } from '#identity/roles.js';
 import type { ActorContract, Ask } from '#runtime/actors/contract.js';
@@ -23,7 +24,7 @@ import { httpProblems } from '../problems/problems.js';
 import type { RequestHeader } from '../request/header-names.js';
 import type { ResponseHeaders } from '../response/response.js';
 import type { Described, ResponseInfo } from '../schema/info.js';
-import { checksVersion, PROBLEMS_BY_CALL_KIND } from './call-problems.js';
+import { checksVersion, mayGrant, PROBLEMS_BY_CALL_KIND } from './call-problems.js';
 import type { Dialect } from './dialect.js';
 
 export type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
@@ -215,6 +216,18 @@ export interface Route {
    * After a change, `npm run docs:generate` updates the table that the clients use.
    */
   readonly repeat: Repeat;
+  /** What keeps a late request from undoing a later one. Every write must declare it. */
+  readonly fencing?: Fencing | undefined;
+  /**
+   * The kind of object whose version orders the write, and which the path's parameters identify.
+   * After a change, `npm run docs:generate` updates the table that the clients use.
+   */
+  readonly versionedAs?: string | undefined;
+  /**
+   * The result does not depend on the policy. Any other route returns 503 until the server has
+   * loaded one.
+   */
+  readonly worksWithoutPolicy?: boolean;
   /**
    * The public sites whose bundled proxies forward the route. Default: that of each kind of caller
    * that uses one. After a change, `npm run docs:generate` updates the files in `deploy/proxy`.
@@ -408,6 +421,11 @@ interface TypedRoute<
 /** A mutation can have an unknown outcome, and can be retried with its `Idempotency-Key`. */
 type ActorCallKind = keyof typeof PROBLEMS_BY_CALL_KIND;
 
+/** Makes a write without `fencing` a compile error. */
+type FencingOf<Verb extends Method> = [Verb] extends ['GET']
+  ? unknown
+  : { readonly fencing: Fencing };
+
 /** Infers the types of the handler and of the route's callers from the schemas. */
 export function defineRoute<
   const Verb extends Method,
@@ -424,11 +442,16 @@ export function defineRoute<
 }: TypedRoute<Path, Query, Body, Shapes, Header> & {
   readonly method: Verb;
   readonly path: Template;
-}): DefinedRoute<Verb, Template, { query: Query; body: Body; response: BodyOf<Shapes[number]> }> {
+} & NoInfer<FencingOf<Verb>>): DefinedRoute<
+  Verb,
+  Template,
+  { query: Query; body: Body; response: BodyOf<Shapes[number]> }
+> {
   const { callers, method, precondition } = route;
   const defaultKind = callers[0] === 'anyone' ? 'nothing' : method === 'GET' ? 'read' : 'mutation';
   const all = [...PROBLEMS_BY_CALL_KIND[asks ?? defaultKind], ...problems];
   if (checksVersion(route)) all.push(idempotencyProblems.object_changed);
+  if (mayGrant(route)) all.push(idempotencyProblems.late_request);
   const { repeat = route.writes ? 'never' : defaultRepeat(method) } = route;
   const { sites = callers.flatMap((kind) => SITES[kind] ?? []) } = route;
   const readsHeaders: RequestHeader[] = [...(route.readsHeaders ?? [])];

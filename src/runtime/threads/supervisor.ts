@@ -60,6 +60,7 @@ export class Supervisor<FrontControl extends FrontThreadControl> {
   /** Names of the HTTP threads that have opened their port since they last started. */
   private readonly opened = new Set<string>();
   private shared: { readonly name: string; readonly value: unknown } | undefined;
+  private sendingToActors: Promise<unknown> | undefined;
   private stopping = false;
 
   constructor(
@@ -77,7 +78,10 @@ export class Supervisor<FrontControl extends FrontThreadControl> {
       ...environment,
       onShare: (name, value) => {
         this.shared = { name, value };
-        for (const thread of this.threads) void this.sendShared(thread);
+        this.sendingToActors = Promise.all(
+          this.actorThreads.map(({ thread }) => this.sendShared(thread)),
+        );
+        for (const front of this.fronts) void this.sendSharedToFront(front);
         environment.onShare?.(name, value);
       },
     };
@@ -155,6 +159,12 @@ export class Supervisor<FrontControl extends FrontThreadControl> {
     this.announceIfSharedWithAll();
   }
 
+  /** An HTTP thread gets its first value last, so that it can rely on every actor having one. */
+  private async sendSharedToFront(front: SupervisedThread<FrontControl>): Promise<void> {
+    if (!this.sharedNames.has(front.spec.name)) await this.sendingToActors;
+    await this.sendShared(front);
+  }
+
   /**
    * Tells the actor threads once every running thread has the latest shared value. A thread that is
    * down does not count, because it receives the value before it serves again.
@@ -200,6 +210,9 @@ export class Supervisor<FrontControl extends FrontThreadControl> {
       }),
     );
     problems.push(...late);
+    for (const name of this.shared === undefined ? [] : this.opened) {
+      if (!this.sharedNames.has(name)) problems.push(`thread ${name} is waiting for its settings`);
+    }
     for (const { name, state, problem } of actors) {
       if (state !== 'running') problems.push(`actor ${name} is ${state}`);
       if (problem !== undefined) problems.push(`actor ${name} ${problem}`);
@@ -312,7 +325,7 @@ export class Supervisor<FrontControl extends FrontThreadControl> {
       for (const own of this.actorThreads) {
         if (own.thread.state === 'running') this.connect(front, own);
       }
-      await this.sendShared(front);
+      await this.sendSharedToFront(front);
       await this.onFrontStarted(front);
       await front.call((control) => control.open() as Promise<void>);
       this.opened.add(front.spec.name);

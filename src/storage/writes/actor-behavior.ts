@@ -15,7 +15,7 @@ import type { Decide, DocumentParts, DocumentWrite, StreamParts } from './actor-
 import type { EvidenceRecorder } from './audit-recorder.js';
 import { withAuditRef } from './audited-response.js';
 import { idempotencyKvKeys, type OrderedWrite, stillInProgress } from './idempotency.js';
-import { renewVersion, requireUnchanged, versionKey } from './object-versions.js';
+import { renewVersion, requireInOrder, versionKey } from './object-versions.js';
 import type { StorageTypes } from './storage-types.js';
 import { OpenUnitOfWork } from './unit-of-work.js';
 
@@ -82,7 +82,7 @@ export function behaviorOf<C extends ActorContract, State, Draft, Settings>(
           const { idempotency, version } = ordered;
           const facts = contract.calls[kind]?.facts;
           const decideInOrder = (): unknown => {
-            if (version?.check === 'always') requireUnchanged(unit, ordered);
+            if (version?.fencing === 'grant') requireInOrder(unit, ordered);
             const decided = decide(draft, payload);
             if (version !== undefined) renewVersion(unit, version.object, idempotency);
             return decided;

@@ -25,6 +25,17 @@ export const idempotencyProblems = problems({
       'The write would give access or replace a secret, and `seen` is not the current version.',
     usualCause: 'A hung replica applied an abandoned request, or two administrators acted at once.',
   },
+  late_request: {
+    status: 503,
+    title: 'The request may have waited too long',
+    detail: 'The request was delayed, so it could undo a later one. Send it again.',
+    retryAfterSeconds: 1,
+    meaning:
+      'The write would give access or replace a secret, and has no `seen`. Its client has ' +
+      'disconnected, or the replica has just stood still for three seconds or more. Only what ' +
+      'the request takes away was applied.',
+    usualCause: 'A process or a machine that was suspended and resumed.',
+  },
   replay_superseded: {
     status: 409,
     title: 'The result of this request has been replaced',

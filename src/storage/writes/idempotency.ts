@@ -38,8 +38,8 @@ export interface Idempotency {
 /** The object that a write changes (`object-versions.ts`). */
 export interface WriteVersion {
   readonly object: string;
-  /** Unless it is `always`, the actor decides whether an outdated write is rejected. */
-  readonly check: string;
+  /** Unless it is `grant`, the actor decides whether an outdated write is rejected. */
+  readonly fencing: string;
   /** The version that the caller saw, if it sent one. */
   readonly seen?: string;
 }
@@ -48,6 +48,8 @@ export interface WriteVersion {
 export interface OrderedWrite {
   readonly idempotency?: Idempotency;
   readonly version?: WriteVersion;
+  /** The request has no version, and a later one may have overtaken it. */
+  readonly isLate?: true;
 }
 
 export interface ByAdmin extends OrderedWrite {

@@ -1,8 +1,9 @@
 /**
  * Stores the version of each object that a late write could damage, such as a user's status or a
- * key's secret. `client/repeats/versioned-writes.ts` lists those writes.
+ * key's secret. The routes of those writes declare `versionedAs`.
  */
 import { hash } from 'node:crypto';
+import type { CodedError } from '#runtime/failure.js';
 import { problemError } from '#runtime/problem.js';
 import { DAY_MS } from '#runtime/time/units.js';
 import type { DocumentKey, Store } from '../store.js';
@@ -38,11 +39,19 @@ export async function readVersion(store: Store, object: string): Promise<string>
   return stored?.version ?? UNCHANGED;
 }
 
-/** Throws `object_changed` if another call has written the object since the caller saw it. */
-export function requireUnchanged(
+export function lateRequest(): CodedError {
+  return problemError(idempotencyProblems.late_request);
+}
+
+/**
+ * Call it before a write gives access. Throws `object_changed` if another call has written the
+ * object since the caller saw it, and `late_request` for a late write without a version.
+ */
+export function requireInOrder(
   unit: OpenUnitOfWork,
-  { version, idempotency }: OrderedWrite,
+  { version, idempotency, isLate }: OrderedWrite,
 ): void {
+  if (isLate) throw lateRequest();
   if (version?.seen === undefined) return;
   const stored = VERSIONS.get(unit, idOf(version.object));
   if (stored === undefined || stored.version === version.seen) return;

@@ -181,14 +181,14 @@ t.test('a device rotates with its credential, an administrator with a token', as
   matches(t, own, { status: 200, json: { credential: CREDENTIAL } });
   t.equal(own.headers['cache-control'], 'no-store');
   t.strictSame(front.actor.last('rotate')?.payload, {
-    version: { object: `device/${DEVICE_ID}`, check: 'always' },
+    version: { object: `device/${DEVICE_ID}`, fencing: 'grant' },
     id: DEVICE_ID,
     overlapSeconds: 300,
     caller: { kind: 'device', credentialDigest: digestOf(CREDENTIAL) },
   });
   await call(front.url, 'POST', path, { bearer: ADMIN_TOKEN, body: { overlapSeconds: 0 } });
   t.strictSame(front.actor.last('rotate')?.payload, {
-    version: { object: `device/${DEVICE_ID}`, check: 'always' },
+    version: { object: `device/${DEVICE_ID}`, fencing: 'grant' },
     id: DEVICE_ID,
     overlapSeconds: 0,
     caller: { kind: 'admin', by: ROOT },

@@ -51,6 +51,7 @@ const tokenRoute = (signIns: SignInGrants) =>
     sites: ['agents'],
     // A workload's token and its holder's proof can be used only once.
     repeat: 'never',
+    fencing: 'none',
     dialect: oauthDialect,
     ignoresUnknown: true,
     isFrequent: true,
@@ -113,6 +114,7 @@ const introspectToken = defineRoute({
   path: INTROSPECTION_PATH,
   callers: ['gateway'],
   repeat: 'safe',
+  fencing: 'none',
   dialect: oauthDialect,
   ignoresUnknown: true,
   isFrequent: true,
@@ -178,6 +180,7 @@ const getJwks = defineRoute({
   method: 'GET',
   path: JWKS_PATH,
   callers: ['anyone'],
+  worksWithoutPolicy: true,
   sites: ['agents'],
   answers: [
     {

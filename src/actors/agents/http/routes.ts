@@ -32,6 +32,7 @@ const issueCredential = defineRoute({
   callers: ['session', 'device'],
   sites: ['devices', 'agents'],
   repeat: 'safe',
+  fencing: 'none',
   showsKillReason: true,
   query: fields({ guard: optional(guardTag), guard_version: optional(guardVersion) }),
   ignoresUnknown: true,
@@ -82,6 +83,8 @@ const revokeToken = defineRoute({
   callers: ['admin'],
   sample: { jti: 'agt_0190a1b2-c3d4-7e5f-8a9b-0c1d2e3f4a5d' },
   repeat: 'safe',
+  fencing: 'removal',
+  worksWithoutPolicy: true,
   pathParameters: fields({ jti: revocation.schema.jti }),
   body: { struct: fields({ reason: revocation.schema.reason }), example: { reason: 'Leaked.' } },
   answers: [{ status: 200, description: 'The revocation.', body: newRevocation }],
@@ -106,6 +109,7 @@ const listRevocations = defineRoute({
   method: 'GET',
   path: '/api/v1/revocations',
   callers: ['admin'],
+  worksWithoutPolicy: true,
   query: fields(revocationPages.query),
   answers: [
     {
@@ -155,6 +159,7 @@ const explainToken = defineRoute({
   path: '/api/v1/tokens/explain',
   callers: ['viewer'],
   repeat: 'safe',
+  fencing: 'none',
   asks: 'read',
   body: {
     struct: fields({ token: opaque(PRESENTED_LENGTH_MAX, 'The access token.') }),

@@ -6,7 +6,6 @@
 
 import type { Infer } from 'superstruct';
 import type { OutboundClient } from '#http/outbound/client.js';
-import { httpProblems } from '#http/problems/problems.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { CodedError } from '#runtime/failure.js';
 import type { Log } from '#runtime/log/log.js';
@@ -136,7 +135,6 @@ export class AgentTokens {
       return claims;
     }
     const { settings } = this.services;
-    if (settings.isAwaited) throw problemError(httpProblems.stale);
     const workload = await this.workloads.verify(token, settings.of(workloadsFile).workloads);
     if (key === undefined || proof === undefined) return workload;
     const { issuer } = this.keys;

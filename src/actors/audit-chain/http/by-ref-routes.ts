@@ -30,6 +30,7 @@ function byRef<Path extends string>(path: Path, operationId: string, locate: Loc
     method: 'GET',
     path,
     callers: ['gateway', 'device', 'auditor'],
+    worksWithoutPolicy: true,
     sites: [],
     sample: { ref: '7' },
     pathParameters: fields({

@@ -50,6 +50,7 @@ const planExport = defineRoute({
   path: '/api/v1/audit/export-plan',
   callers: ['auditor'],
   repeat: 'slow',
+  worksWithoutPolicy: true,
   query: periodQuery,
   answers: [{ status: 200, description: 'The export as it would be now.', body: exportPlan }],
   problems: [auditProblems.archive_unavailable],
@@ -76,6 +77,7 @@ const exportAudit = defineRoute({
   path: '/api/v1/audit/export',
   callers: ['auditor'],
   repeat: 'slow',
+  worksWithoutPolicy: true,
   writes: true,
   query: periodQuery,
   // Unknown parameters are ignored, as in the releases in which this route had none.

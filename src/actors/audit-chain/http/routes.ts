@@ -78,6 +78,7 @@ const readAudit = ({ explain, findRequests, personFilter }: AuditSources) =>
     method: 'GET',
     path: '/api/v1/audit',
     callers: ['auditor'],
+    worksWithoutPolicy: true,
     query: fields({
       after: optional(
         count(
@@ -236,6 +237,8 @@ const checkpoint = defineRoute({
   method: 'POST',
   path: '/api/v1/audit/checkpoint',
   callers: ['admin'],
+  fencing: 'none',
+  worksWithoutPolicy: true,
   body: { struct: fields({}), example: {}, optional: true },
   answers: [
     {
@@ -256,6 +259,7 @@ const rotateKey = defineRoute({
   method: 'POST',
   path: '/api/v1/audit/rotate-key',
   callers: ['admin'],
+  fencing: 'grant',
   body: {
     struct: fields({
       nextKeyId: optional(
@@ -292,6 +296,8 @@ const acceptRestore = defineRoute({
   method: 'POST',
   path: '/api/v1/audit/accept-restore',
   callers: ['admin'],
+  fencing: 'grant',
+  worksWithoutPolicy: true,
   body: { struct: fields({}), example: {}, optional: true },
   answers: [
     { status: 200, description: 'The record that lists the lost records.', body: statementRecord },
@@ -308,6 +314,8 @@ const acceptLoss = defineRoute({
   method: 'POST',
   path: '/api/v1/audit/accept-loss',
   callers: ['admin'],
+  fencing: 'grant',
+  worksWithoutPolicy: true,
   body: { struct: fields({}), example: {}, optional: true },
   answers: [{ status: 200, description: 'No loss is reported anymore.', body: acceptedLosses }],
   asks: 'read',

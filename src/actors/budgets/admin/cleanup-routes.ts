@@ -67,6 +67,7 @@ const releaseAnyHold = defineRoute({
   callers: ['admin'],
   sample: { id: 'stuck' },
   repeat: 'safe',
+  fencing: 'none',
   pathParameters: fields({ id: openHold.schema.id }),
   body: {
     struct: fields({ gateway: openHold.schema.gateway, reason }),
@@ -90,6 +91,7 @@ const purgeBudget = defineRoute({
   callers: ['admin'],
   sample: { name: 'spend' },
   repeat: 'slow',
+  fencing: 'grant',
   pathParameters: fields({ name: budget.schema.name }),
   body: {
     struct: fields({

@@ -196,6 +196,8 @@ const setBudgetLimit = (writerOf: FindWriter) =>
     callers: ['admin'],
     sample: { name: 'spend', subject: 'ann' },
     repeat: 'safe',
+    fencing: 'mixed',
+    versionedAs: 'limit',
     pathParameters: bySubject,
     body: {
       struct: limitBody,
@@ -228,6 +230,8 @@ const removeBudgetLimit = (writerOf: FindWriter) =>
     callers: ['admin'],
     sample: { name: 'spend', subject: 'ann' },
     repeat: 'safe',
+    fencing: 'mixed',
+    versionedAs: 'limit',
     pathParameters: bySubject,
     answers: [
       {
@@ -256,6 +260,7 @@ const adjustBudget = defineRoute({
   callers: ['admin'],
   sample: { name: 'spend' },
   repeat: 'safe',
+  fencing: 'none',
   pathParameters: byName,
   body: {
     struct: fields({

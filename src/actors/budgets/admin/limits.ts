@@ -6,7 +6,7 @@
 import { httpProblems } from '#http/problems/problems.js';
 import { problemError } from '#runtime/problem.js';
 import { eventTime, SERVER } from '#storage/writes/audit-event-kinds.js';
-import { requireUnchanged } from '#storage/writes/object-versions.js';
+import { requireInOrder } from '#storage/writes/object-versions.js';
 import { AMOUNT_PERIODS, loweredTeams } from '../amount-periods.js';
 import type {
   AdjustUsage,
@@ -41,7 +41,7 @@ export function setLimit(writer: BudgetWriter, request: SetLimit): SubjectInfo {
   const replaced = row.ownLimit(budget);
   const current = writer.use(budget, subject).base.limit;
   const endsSooner = (untilMs ?? Infinity) < (replaced?.untilMs ?? 0);
-  if (limit > current || (limit === current && endsSooner)) requireUnchanged(unit, request);
+  if (limit > current || (limit === current && endsSooner)) requireInOrder(unit, request);
   const period = request.period ?? budget.period;
   const isSame =
     replaced?.limit === limit &&
@@ -109,7 +109,7 @@ export function removeLimit(
   const next = kept && converted(kept, budget.period);
   if (removed !== undefined && !row.hasOnlyKeyLimit(budget)) {
     const nextLimit = next?.limit ?? defaultLimit(budget, subject, writer.unit.nowMs);
-    if (nextLimit > removed.limit) requireUnchanged(writer.unit, request);
+    if (nextLimit > removed.limit) requireInOrder(writer.unit, request);
     record(removed, next);
     row.setOverride(kept && { ...kept, atMs: writer.unit.nowMs }, budget);
   }

@@ -47,6 +47,7 @@ const registerMandate = defineRoute({
   callers: ['approver', 'device'],
   sites: [],
   repeat: 'safe',
+  fencing: 'grant',
   body: {
     struct: fields({ jws: opaque(MANDATE_BYTES_MAX, 'A compact JWS of type `halo-mandate+jwt`.') }),
     example: { jws: 'eyJhbGciOiJFZERTQSIsInR5cCI6ImhhbG8tbWFuZGF0ZStqd3QifQ.e30.c2lnbmF0dXJl' },
@@ -113,6 +114,8 @@ const revokeMandate = defineRoute({
   callers: ['session', 'device', 'approver'],
   sites: [],
   repeat: 'safe',
+  fencing: 'removal',
+  worksWithoutPolicy: true,
   pathParameters: byId,
   body: {
     struct: fields({ reason: name('The reason, recorded in the audit log.') }),

@@ -4,6 +4,7 @@
  */
 
 import type { Party } from '#audit/format/event.js';
+import type { OrderedWrite } from '#storage/writes/idempotency.js';
 import type { Condition } from './http/filters.js';
 import type { GroupChange, NewGroup } from './http/parse-group.js';
 import type { NewPerson, PersonChange } from './http/parse-user.js';
@@ -62,7 +63,7 @@ export interface MatchPage<Info> {
 }
 
 /** `by` is the SCIM client. */
-interface ByScimClient {
+interface ByScimClient extends Pick<OrderedWrite, 'isLate'> {
   readonly by: Party;
 }
 

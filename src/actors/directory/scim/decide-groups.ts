@@ -3,6 +3,7 @@
 import type { Party } from '#audit/format/event.js';
 import { canonicalUser } from '#policy/request/user-name.js';
 import { problemError } from '#runtime/problem.js';
+import { requireInOrder } from '#storage/writes/object-versions.js';
 import type { CombinedDraft } from '../combined-draft.js';
 import { formerNames } from '../views/user-groups.js';
 import type { ChangeGroup, CreateGroup, DeleteEntry, GroupInfo } from './calls.js';
@@ -43,11 +44,9 @@ export function createGroup(
 }
 
 /** Applies the whole change or none of it. */
-export function changeGroup(
-  draft: CombinedDraft,
-  { id, change, withMembers, by }: ChangeGroup,
-): GroupInfo {
+export function changeGroup(draft: CombinedDraft, input: ChangeGroup): GroupInfo {
   const { scim, unit } = draft;
+  const { id, change, withMembers, by } = input;
   const before = requireGroup(scim.groups.get(id));
   const { displayName: writtenName = before.writtenName, externalId = before.externalId } = change;
   const name = canonicalUser(writtenName);
@@ -55,6 +54,9 @@ export function changeGroup(
   if (holder !== undefined && holder.id !== id) throw problemError(scimProblems.group_name_taken);
   const removes = change.members?.some(({ op }) => op !== 'add') ?? false;
   const edits = resolveMembers(draft, change.members, removes);
+  // Roles and teams list a group by its name or its external ID.
+  const isRenamed = writtenName !== before.writtenName || externalId !== before.externalId;
+  if (isRenamed || addsMember(draft, before, edits)) requireInOrder(unit, input);
   const after = { ...before, name, writtenName, externalId, changedAtMs: unit.nowMs };
   if (writtenName !== before.writtenName) {
     const data = { group: writtenName, id, before: before.writtenName };
@@ -62,9 +64,7 @@ export function changeGroup(
   }
   retireNames(draft, before, after);
   const hasOtherMembers = changeMembers(draft, after, edits, by);
-  if (!hasOtherMembers && writtenName === before.writtenName && externalId === before.externalId) {
-    return infoOfGroup(scim, before, withMembers);
-  }
+  if (!hasOtherMembers && !isRenamed) return infoOfGroup(scim, before, withMembers);
   scim.groups.put(after);
   scim.append('group', after);
   return infoOfGroup(scim, after, withMembers);
@@ -109,6 +109,15 @@ function resolveMembers(
       throw valueInvalid('Each member', 'the ID of an existing user; groups cannot be members');
     }),
   }));
+}
+
+function addsMember(
+  { scim }: CombinedDraft,
+  group: KnownGroup,
+  edits: readonly KnownEdit[],
+): boolean {
+  const isNew = ({ ordinal }: KnownPerson) => !scim.memberships.has(group.ordinal, ordinal);
+  return edits.some(({ op, people }) => (op === 'add' || op === 'replace') && people.some(isNew));
 }
 
 /**

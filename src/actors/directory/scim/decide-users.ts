@@ -15,6 +15,7 @@
 import type { Party } from '#audit/format/event.js';
 import { canonicalUser } from '#policy/request/user-name.js';
 import { problemError } from '#runtime/problem.js';
+import { requireInOrder } from '#storage/writes/object-versions.js';
 import type { CombinedDraft } from '../combined-draft.js';
 import { isByAdministrator } from '../draft.js';
 import { deprovisionAll } from '../linked-users.js';
@@ -34,8 +35,10 @@ const ATTRIBUTES_LENGTH_MAX = 32 * 1024;
  * Creates a user. If the SCIM client had deactivated a user of that name, it reactivates them under
  * their old ID, as happens when Okta reassigns a user.
  */
-export function createPerson(draft: CombinedDraft, { id, person, by }: CreatePerson): PersonInfo {
+export function createPerson(draft: CombinedDraft, input: CreatePerson): PersonInfo {
   const { scim, users, unit } = draft;
+  const { id, person, by } = input;
+  if (person.active !== false) requireInOrder(unit, input);
   const name = canonicalUser(person.userName);
   const existing = scim.people.named(name);
   const isNew = existing === undefined;
@@ -75,9 +78,12 @@ export function createPerson(draft: CombinedDraft, { id, person, by }: CreatePer
 /**
  * Changes a user atomically. A new `userName` is another Halos user, so the old is deprovisioned.
  */
-export function changePerson(draft: CombinedDraft, { id, change, by }: ChangePerson): PersonInfo {
+export function changePerson(draft: CombinedDraft, input: ChangePerson): PersonInfo {
   const { scim, unit } = draft;
+  const { id, change, by } = input;
   const before = requirePerson(scim.people.get(id));
+  // An outdated name or address gives access too, because a deactivation would block the wrong one.
+  if (change.active !== false) requireInOrder(unit, input);
   const writtenName = change.userName ?? before.writtenName;
   const name = canonicalUser(writtenName);
   const holder = scim.people.named(name);

@@ -22,7 +22,7 @@ export function profileReads(
 ): Pick<Reads<typeof fleet, FleetState>, keyof typeof PROFILE_CALLS> {
   const at = (state: FleetState, nowMs: number, version?: string): ProfileSnapshot => {
     // Before the policy is loaded, "no profile" would make devices remove theirs.
-    if (settings.isAwaited) throw problemError(httpProblems.stale);
+    if (settings.isAwaited) throw problemError(httpProblems.policy_awaited);
     const profiles = settings.of(profilesFile);
     if (version !== undefined && !profiles?.versions.has(version)) {
       throw problemError(fleetProblems.profile_version_unknown);

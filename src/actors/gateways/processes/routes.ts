@@ -19,6 +19,8 @@ const reportProcess = defineRoute({
   path: '/api/v1/process-reports',
   callers: ['gateway'],
   repeat: 'safe',
+  fencing: 'none',
+  worksWithoutPolicy: true,
   isReceipt: true,
   isFrequent: true,
   body: {
@@ -54,6 +56,8 @@ const forgetProcess = defineRoute({
   path: '/api/v1/gateways/{id}/processes/{process}',
   callers: ['admin'],
   repeat: 'safe',
+  fencing: 'none',
+  worksWithoutPolicy: true,
   pathParameters: fields({ id: name('The gateway ID.'), process: name('The process ID.') }),
   answers: [
     {

@@ -23,6 +23,7 @@ const followKillList = defineRoute({
   path: STREAM_PATH,
   callers: ['websocket-gateway'],
   repeat: 'slow',
+  worksWithoutPolicy: true,
   query: fields({
     since: optional(
       opaque(

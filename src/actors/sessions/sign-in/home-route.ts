@@ -38,6 +38,7 @@ export const signOutPage = defineRoute({
   method: 'GET',
   path: '/auth/logout',
   callers: ['anyone'],
+  worksWithoutPolicy: true,
   ignoresUnknown: true,
   answers: [{ status: 200, description: 'The page.', mediaType: 'text/html', body: string() }],
   handle: () => {

@@ -46,6 +46,7 @@ const createLink = defineRoute({
   path: '/api/v1/login-links',
   callers: ['admin'],
   repeat: 'safe',
+  fencing: 'grant',
   body: {
     struct: fields({
       user: userName(),
@@ -137,6 +138,7 @@ const useLink = defineRoute({
   method: 'POST',
   path: PATH,
   callers: ['anyone'],
+  fencing: 'none',
   asks: 'mutation',
   problemLink: HOW_TO_SIGN_IN,
   query: linkQuery,

@@ -135,6 +135,8 @@ const logout = defineRoute({
   summary: 'End this browser’s session, in Halos and at the identity provider',
   method: 'POST',
   path: '/auth/logout',
+  fencing: 'removal',
+  worksWithoutPolicy: true,
   asks: 'mutation',
   answers: [
     {
@@ -161,6 +163,8 @@ const backChannelLogout = defineRoute({
   method: 'POST',
   path: '/auth/backchannel-logout',
   callers: ['anyone'],
+  fencing: 'removal',
+  worksWithoutPolicy: true,
   asks: 'mutation',
   ignoresUnknown: true,
   body: {
@@ -188,6 +192,7 @@ const methods = defineRoute({
   method: 'GET',
   path: '/api/v1/sign-in-methods',
   callers: ['anyone'],
+  worksWithoutPolicy: true,
   answers: [
     {
       status: 200,

@@ -65,6 +65,7 @@ export const connectionRoute = (kinds: readonly CredentialKind[]) =>
     path: '/api/v1/admissions/connection',
     callers: ['gateway'],
     repeat: 'safe',
+    fencing: 'none',
     isFrequent: true,
     // A refresh can take longer than one check of the gateway's token stays fresh.
     verifiesGatewayToken: true,

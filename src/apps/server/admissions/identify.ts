@@ -18,7 +18,6 @@ import { deviceProblems } from '#actors/devices/problems.js';
 import { secretFormatsFile } from '#actors/findings/settings.js';
 import type { AdmissionRequest, Caller, Identified } from '#client/admissions/admission-types.js';
 import { MODEL_AUDIENCE } from '#coding-agents/settings/commands.js';
-import { httpProblems } from '#http/problems/problems.js';
 import type { RouteContext } from '#http/routes/route.js';
 import { digestOf, isWellFormedSecret } from '#identity/secrets.js';
 import { schemaFile } from '#policy/files/schema-file.js';
@@ -55,7 +54,6 @@ export async function identify(
   context: RouteContext,
   kinds: readonly CredentialKind[],
 ): Promise<IdentifiedCaller> {
-  if (context.settings.isAwaited) throw problemError(httpProblems.stale);
   const kind = kindOf(request.credential, kinds);
   const {
     credential,

@@ -24,6 +24,7 @@ export const admissionRoute = (kinds: readonly CredentialKind[]) =>
     path: '/api/v1/admissions',
     callers: ['gateway'],
     repeat: 'safe',
+    fencing: 'none',
     isFrequent: true,
     asks: 'read',
     body: {

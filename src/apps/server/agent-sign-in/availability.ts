@@ -14,6 +14,5 @@ export function isSignInOn(settings: AcceptedSettings): boolean {
 
 /** Throws one of `UNAVAILABLE_PROBLEMS` unless sign-ins work. */
 export function requireSignInAvailable(settings: AcceptedSettings): void {
-  if (settings.isAwaited) throw problemError(httpProblems.stale);
   if (!isSignInOn(settings)) throw problemError(deviceProblems.agent_sign_in_off);
 }

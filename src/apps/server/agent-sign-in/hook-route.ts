@@ -42,6 +42,7 @@ export const hookRoute = defineRoute({
   method: 'POST',
   path: HOOK_PATH,
   callers: ['hook'],
+  fencing: 'none',
   readsHeaders: [SENDER_HEADER],
   dialect: hookDialect,
   isFrequent: true,

@@ -32,6 +32,7 @@ const requestSignIn = defineRoute({
   method: 'POST',
   path: DEVICE_AUTHORIZATION_PATH,
   callers: ['token-in-body'],
+  fencing: 'none',
   dialect: oauthDialect,
   ignoresUnknown: true,
   body: { isForm: true, struct: fields({}), example: {}, optional: true },
@@ -83,6 +84,8 @@ const signOut = defineRoute({
   path: REVOCATION_PATH,
   callers: ['token-in-body'],
   repeat: 'safe',
+  fencing: 'removal',
+  worksWithoutPolicy: true,
   dialect: oauthDialect,
   ignoresUnknown: true,
   body: {

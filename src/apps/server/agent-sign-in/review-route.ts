@@ -24,6 +24,7 @@ export const reviewRoute = defineRoute({
   method: 'POST',
   path: '/api/v1/me/agent-sign-ins',
   callers: ['session'],
+  fencing: 'none',
   body: {
     struct: fields({
       code: opaque(CODE_LENGTH_MAX, 'The code that the coding agent shows.'),

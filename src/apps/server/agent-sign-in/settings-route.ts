@@ -43,7 +43,6 @@ export const settingsRoute = defineRoute({
     const { caller } = request;
     const secret = caller.kind === 'agent' ? caller.hookSecret : undefined;
     if (secret === undefined) throw problemError(agentProblems.audience_mismatch);
-    if (context.settings.isAwaited) throw problemError(httpProblems.stale);
     const { id } = await context.ask(devices).signIn(signInDigestOf(secret));
     const [profile, hook] = await Promise.all([profileOf(id, context), hookOf(secret, context)]);
     const userAgent = request.header('user-agent') ?? '';

@@ -19,6 +19,7 @@ export const telemetryRoutes = (['Logs', 'Metrics', 'Traces'] as const).map((sig
     callers: ['agent'],
     sites: [],
     repeat: 'safe',
+    fencing: 'none',
     agentAudience: SIGN_IN_AUDIENCE,
     isFrequent: true,
     isReceipt: true,

@@ -58,6 +58,7 @@ const previewEdit = defineRoute({
   path: `${PATH}/preview`,
   callers: ['admin'],
   repeat: 'slow',
+  fencing: 'none',
   asks: 'read',
   body: { struct: fields({ change: policyChange }), example: { change: EXAMPLE } },
   answers: [
@@ -87,6 +88,8 @@ const applyEdit = defineRoute({
   path: PATH,
   callers: ['admin'],
   repeat: 'slow',
+  // The file's digest in the body orders it.
+  fencing: 'none',
   // The change may have removed the caller's own role.
   isReceipt: true,
   body: {

@@ -18,6 +18,7 @@ const verifyCommand = defineRoute({
   path: '/api/v1/commands/{ref}/verify',
   callers: ['auditor'],
   repeat: 'safe',
+  fencing: 'none',
   pathParameters: fields({ ref: name('The decision’s ref.') }),
   body: {
     struct: fields({
@@ -48,6 +49,7 @@ const eraseCommands = defineRoute({
   method: 'POST',
   path: '/api/v1/commands/erase',
   callers: ['admin'],
+  fencing: 'none',
   body: {
     struct: fields({
       decision: optional(name('The decision’s ref, which is also the call’s request ID.')),

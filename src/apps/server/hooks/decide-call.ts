@@ -29,11 +29,9 @@ import type { CallOutcome } from '#client/calls/outcomes.js';
 import { WAITING_PATH } from '#coding-agents/hooks/links.js';
 import { localRequest } from '#coding-agents/hooks/requests.js';
 import { senderOf } from '#coding-agents/hooks/sender.js';
-import { httpProblems } from '#http/problems/problems.js';
 import { principalOf, type RouteContext } from '#http/routes/route.js';
 import { isOnHostedRunner, type Job } from '#identity/job.js';
 import { checkedArguments } from '#policy/request/arguments.js';
-import { problemError } from '#runtime/problem.js';
 import { toolLabel } from '#summaries/displayed-names.js';
 import { requestsOf } from './facts.js';
 import type { hookCall, hookResult } from './schemas.js';
@@ -98,7 +96,6 @@ export async function decideHookCall(
     );
     return { decision: 'allow', reasons: [] };
   }
-  if (context.settings.isAwaited) throw problemError(httpProblems.stale);
   const risks = secretRisksOf(call, (one) =>
     localRequest(principal, one, directory, call.project, job),
   );

@@ -36,6 +36,7 @@ const checkSession = defineRoute({
   path: '/api/v1/hooks/checks',
   callers: ['gateway'],
   repeat: 'safe',
+  fencing: 'none',
   isReceipt: true,
   body: {
     struct: fields({
@@ -70,6 +71,7 @@ const noteHiding = defineRoute({
   path: '/api/v1/hooks/hiding-sessions',
   callers: ['gateway'],
   repeat: 'safe',
+  fencing: 'none',
   isReceipt: true,
   body: { struct: reportedSession, example: EXAMPLE },
   answers: [

@@ -38,6 +38,7 @@ const decideCall = defineRoute({
   precondition: supportedHalod,
   readsHeaders: [SENDER_HEADER],
   repeat: 'safe',
+  fencing: 'none',
   agentAudience: HOOKS_AUDIENCE,
   showsKillReason: true,
   isFrequent: true,
@@ -95,6 +96,7 @@ const cancelCall = defineRoute({
   callers: ['device', 'agent'],
   precondition: supportedHalod,
   repeat: 'safe',
+  fencing: 'removal',
   agentAudience: HOOKS_AUDIENCE,
   pathParameters: fields({ ref: name('The approval’s ref.') }),
   answers: [

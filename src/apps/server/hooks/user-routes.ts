@@ -35,6 +35,7 @@ const confirmCall = defineRoute({
   path: '/api/v1/me/confirmations/{ref}/confirm',
   callers: ['session'],
   repeat: 'safe',
+  fencing: 'grant',
   pathParameters: byRef,
   answers: [{ status: 200, description: 'The call and its status.', body: confirmation }],
   problems: [decisionProblems.confirmation_unknown],

@@ -82,9 +82,7 @@ const listUnmatchedKills = defineRoute({
     },
   ],
   handle: async ({ query: { kind, id } }, context) => {
-    const { ask, settings } = context;
-    // Without its policy, a replica would report every team.
-    if (settings.isAwaited) return { status: 200, info: { items: [], more: false } };
+    const { ask } = context;
     const only = kind === undefined || id === undefined ? undefined : { kind, id };
     const found = await findUnmatchedKills(context, await knownNames(ask), UNMATCHED_MAX + 1, only);
     const info = { items: found.slice(0, UNMATCHED_MAX), more: found.length > UNMATCHED_MAX };

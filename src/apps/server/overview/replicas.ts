@@ -73,6 +73,7 @@ export const replicasRoute = defineRoute({
   method: 'GET',
   path: '/api/v1/replicas',
   callers: ['viewer'],
+  worksWithoutPolicy: true,
   answers: [
     {
       status: 200,

@@ -72,6 +72,7 @@ const getOverview = defineRoute({
   method: 'GET',
   path: '/api/v1/overview',
   callers: ['viewer'],
+  worksWithoutPolicy: true,
   answers: [
     {
       status: 200,

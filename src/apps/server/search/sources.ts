@@ -4,7 +4,6 @@ import { agents } from '#actors/agents/contract.js';
 import { apiKeys } from '#actors/api-keys/contract.js';
 import { auditChainer } from '#actors/audit-chain/contract.js';
 import { budgets } from '#actors/budgets/contract.js';
-import { budgetProblems } from '#actors/budgets/problems.js';
 import { subjectState } from '#actors/budgets/subject-state.js';
 import { calls } from '#actors/calls/contract.js';
 import { catalogs } from '#actors/catalog/contract.js';
@@ -123,7 +122,7 @@ const findKill: Find = async (query, { ask }) => {
 };
 
 const findBudget: Find = async (query, { ask }) => {
-  const all = await ask(budgets).list().catch(fallbackOn(budgetProblems.budgets_awaited, []));
+  const all = await ask(budgets).list();
   return searchList(
     all.map(({ name }) => ({ id: name, name, state: 'active' })),
     query,
@@ -135,7 +134,7 @@ const findBudget: Find = async (query, { ask }) => {
  * feed and a subject.
  */
 const findSubject: Find = async ({ text, after, limit }, { ask }) => {
-  const all = await ask(budgets).list().catch(fallbackOn(budgetProblems.budgets_awaited, []));
+  const all = await ask(budgets).list();
   const [lastBudget = '', lastSubject = ''] = after.split('\n');
   if (lastSubject.includes('\0')) throw cursorInvalid();
   const searched = all

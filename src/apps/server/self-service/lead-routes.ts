@@ -79,6 +79,7 @@ const decideAsLead = (word: 'approve' | 'deny') =>
     path: `/api/v1/me/teams/{team}/requests/{id}/${word}`,
     callers: ['session'],
     repeat: 'safe',
+    fencing: word === 'approve' ? 'grant' : 'removal',
     sample: { team: 'shop' },
     pathParameters: fields({ team, id: accessRequest.schema.id }),
     body: {

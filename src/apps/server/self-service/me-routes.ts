@@ -140,6 +140,7 @@ const revokeOwnDevice = defineRoute({
   path: '/api/v1/me/devices/{id}/revoke',
   callers: ['session'],
   repeat: 'safe',
+  fencing: 'removal',
   pathParameters: fields({ id: name('The device ID.') }),
   body: {
     struct: fields({ reason: optional(name('The reason; it is recorded in the audit log.')) }),
@@ -162,6 +163,7 @@ const mintOwnToken = defineRoute({
   path: '/api/v1/me/enrollment-tokens',
   callers: ['session'],
   repeat: 'numbered',
+  fencing: 'grant',
   body: { struct: fields({}), example: {}, optional: true },
   answers: [
     {

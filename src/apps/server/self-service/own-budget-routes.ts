@@ -17,9 +17,9 @@ import { fieldProblem } from '#http/schema/validation.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { problemError } from '#runtime/problem.js';
 import { DAY_SECONDS } from '#runtime/time/units.js';
-import { withBlock } from '../limits/caller-limits.js';
+import { budgetLimitsOf, withBlock } from '../limits/caller-limits.js';
 import { deniedRaises } from './notices.js';
-import { budgetsIn, type OwnBudget, ownBudgets, ownLimits } from './own-budgets.js';
+import { budgetsIn, type OwnBudget, ownBudgets } from './own-budgets.js';
 import { ownBudget } from './schemas.js';
 
 /**
@@ -37,8 +37,8 @@ const byName = fields({ name: budget.schema.name });
 async function callerOf(call: Parameters<typeof resolveRequester>[0], ask: Ask) {
   const { as, user = '' } = resolveRequester(call);
   const spender = as.by.type === 'device' ? { user, device: as.by.id } : { user };
-  const found = await ownLimits(ask, spender);
-  return { as, user, spender, callerBudgets: budgetsIn(found), limits: found?.limits };
+  const found = await budgetLimitsOf(ask, spender);
+  return { as, user, spender, callerBudgets: budgetsIn(found), limits: found.limits };
 }
 
 /**
@@ -89,9 +89,9 @@ const listOwnBudgets = defineRoute({
       info: {
         items,
         // Devices get their limits here, because existing proxies already pass this route.
-        limits: limits && (await withBlock(ask, limits, { user })),
+        limits: await withBlock(ask, limits, { user }),
         ...(denied.length > 0 && { deniedRequests: denied }),
-        ...(limits?.denial !== undefined && { needsTeam: true }),
+        ...(limits.denial !== undefined && { needsTeam: true }),
       },
     };
   },
@@ -105,6 +105,7 @@ const requestMore = defineRoute({
   callers: ['session', 'device'],
   sample: { name: 'own' },
   repeat: 'safe',
+  fencing: 'none',
   pathParameters: byName,
   body: {
     struct: fields({
@@ -142,6 +143,7 @@ const setOwnCap = defineRoute({
   callers: ['session', 'device'],
   sample: { name: 'prompt' },
   repeat: 'safe',
+  fencing: 'mixed',
   pathParameters: byName,
   body: {
     struct: fields({

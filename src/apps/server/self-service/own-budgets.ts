@@ -1,8 +1,6 @@
 /** The budgets that charge a user or a team, in the form of `/me/budgets`. */
-import { budgetProblems } from '#actors/budgets/problems.js';
 import type { Info } from '#http/schema/info.js';
 import type { Ask } from '#runtime/actors/contract.js';
-import { CodedError } from '#runtime/failure.js';
 import { type BudgetLimits, budgetLimitsOf } from '../limits/caller-limits.js';
 import type { ownBudget } from './schemas.js';
 
@@ -17,28 +15,15 @@ export interface Spender {
   readonly agent?: string;
 }
 
-/**
- * Returns the spender's limits. Undefined until a policy is loaded, so that users can still sign in
- * and see what is wrong.
- */
-export function ownLimits(ask: Ask, spender: Spender): Promise<BudgetLimits | undefined> {
-  return budgetLimitsOf(ask, spender).catch((error: unknown) => {
-    if (error instanceof CodedError && error.code === budgetProblems.budgets_awaited.code) {
-      return undefined;
-    }
-    throw error;
-  });
-}
-
 export async function ownBudgets(ask: Ask, spender: Spender): Promise<OwnBudget[]> {
-  return budgetsIn(await ownLimits(ask, spender));
+  return budgetsIn(await budgetLimitsOf(ask, spender));
 }
 
 /** The rows of the table of limits that certainly count one subject's usage. */
-export function budgetsIn(found: BudgetLimits | undefined): OwnBudget[] {
-  return (found?.limits.budgets ?? []).flatMap((row) => {
+export function budgetsIn(found: BudgetLimits): OwnBudget[] {
+  return found.limits.budgets.flatMap((row) => {
     const { name, subject, limit, used, held = 0, resetAtMs } = row;
-    const budget = found?.defined.find((one) => one.name === name);
+    const budget = found.defined.find((one) => one.name === name);
     if (budget === undefined || subject === undefined) return [];
     if (budget.per === undefined && budget.subjects !== 'user') return [];
     const remaining = Math.max(0, limit - used);

@@ -24,6 +24,7 @@ export const promptRoute = defineRoute({
   readsHeaders: ['user-agent'],
   precondition: supportedHalod,
   repeat: 'safe',
+  fencing: 'none',
   asks: 'read',
   body: {
     struct: fields({

@@ -53,6 +53,7 @@ const exportLogs = defineRoute({
   method: 'POST',
   path: `${OTLP_PATH}/v1/logs`,
   callers: ['usage'],
+  fencing: 'none',
   readsHeaders: [BASE_URL_HEADER],
   dialect: OTLP,
   isFrequent: true,

@@ -12,7 +12,13 @@ import { resourceTypes, schemas, serviceProviderConfig } from './discovery.js';
 
 type Entries = ReturnType<typeof schemas>;
 
-const READ = { method: 'GET', callers: ['scim'], ignoresUnknown: true, query: fields({}) } as const;
+const READ = {
+  method: 'GET',
+  callers: ['scim'],
+  worksWithoutPolicy: true,
+  ignoresUnknown: true,
+  query: fields({}),
+} as const;
 
 function entries(name: string, entriesOf: (base: Base) => Entries): readonly Route[] {
   const path = `${SCIM_PATH}/${name}`;

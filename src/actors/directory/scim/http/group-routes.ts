@@ -71,6 +71,8 @@ const createGroup = defineRoute({
   method: 'POST',
   path: PATH,
   callers: ['scim'],
+  fencing: 'grant',
+  worksWithoutPolicy: true,
   query: fields(wantedQuery),
   ignoresUnknown: true,
   body: WHOLE_GROUP,
@@ -96,6 +98,7 @@ const replaceGroup = defineRoute({
   summary: 'Replace a group’s name and members',
   method: 'PUT',
   path: `${PATH}/{id}`,
+  fencing: 'mixed',
   body: WHOLE_GROUP,
   answers: [{ status: 200, description: 'The updated group.' }],
   problems: [...ONE.problems, ...WRITE_PROBLEMS],
@@ -118,6 +121,7 @@ const changeGroup = defineRoute({
   summary: 'Rename a group, or add and remove members',
   method: 'PATCH',
   path: `${PATH}/{id}`,
+  fencing: 'mixed',
   body: {
     struct: jsonObject('SCIM PATCH operations.'),
     example: { Operations: [{ op: 'replace', path: 'displayName', value: 'Operations' }] },
@@ -150,6 +154,7 @@ const deleteGroup = defineRoute({
   summary: 'Delete a SCIM group',
   method: 'DELETE',
   path: `${PATH}/{id}`,
+  fencing: 'removal',
   answers: [{ status: 204, description: 'The group and its memberships were deleted.' }],
   handle: async (call, { ask }) => {
     await ask(directory).deleteGroup({ ...call.path, by: scimClient(call.caller) });

@@ -1,11 +1,12 @@
 /**
  * The one exception to atomic SCIM requests: a rejected PUT or PATCH still deactivates its user or
  * removes its group members. A SCIM client retries an invalid request unchanged, so the user would
- * otherwise keep access until the client is fixed.
+ * otherwise keep access until the client is fixed. A late request may never be sent again.
  */
 
 import { CodedError } from '#runtime/failure.js';
 import { isRecord } from '#runtime/json.js';
+import { idempotencyProblems } from '#storage/writes/idempotency-problems.js';
 import { CORE_GROUP, CORE_USER } from '../attributes.js';
 import { scimProblems } from '../problems.js';
 import { memberOf, type Operation, operationsIn, simpleValue } from './operations.js';
@@ -16,10 +17,13 @@ import { flag, type Received } from './values.js';
 
 type Method = 'PUT' | 'PATCH';
 
-/** Errors caused by the request's content. After any other error, the removals would fail too. */
-const CONTENT_ERRORS: ReadonlySet<string> = new Set(
-  Object.keys(scimProblems).filter((code) => code !== scimProblems.directory_entry_not_found.code),
-);
+/** The errors that the rest of a request causes. After any other, the removals would fail too. */
+const CONTENT_ERRORS: ReadonlySet<string> = new Set([
+  ...Object.keys(scimProblems).filter(
+    (code) => code !== scimProblems.directory_entry_not_found.code,
+  ),
+  idempotencyProblems.late_request.code,
+]);
 /** Gives up after this many invalid operations: each throws, and a body can hold millions. */
 const INVALID_MAX = 1_000;
 

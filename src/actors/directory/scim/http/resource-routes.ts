@@ -6,6 +6,7 @@ import { listQuery, wantedQuery } from './query.js';
 export const LIST = {
   method: 'GET',
   callers: ['scim'],
+  worksWithoutPolicy: true,
   query: listQuery,
   ignoresUnknown: true,
   answers: [{ status: 200, description: 'One page.' }],
@@ -15,6 +16,7 @@ export const LIST = {
 /** A route for a single user or group. Those that take a body list more problems. */
 export const ONE = {
   callers: ['scim'],
+  worksWithoutPolicy: true,
   pathParameters: fields({
     id: opaque(256, 'The resource ID that Halos returned to the SCIM client.'),
   }),

@@ -79,6 +79,8 @@ const createPerson = defineRoute({
   method: 'POST',
   path: PATH,
   callers: ['scim'],
+  fencing: 'mixed',
+  worksWithoutPolicy: true,
   body: {
     struct: jsonObject('A SCIM user.'),
     example: EXAMPLE,
@@ -108,6 +110,7 @@ function changePerson(method: 'PUT' | 'PATCH'): Route {
     summary: 'Update a user; `active` deprovisions or reinstates them',
     method,
     path: `${PATH}/{id}`,
+    fencing: 'mixed',
     body: {
       struct: jsonObject(isWhole ? 'A SCIM user.' : 'SCIM PATCH operations.'),
       example: isWhole
@@ -136,6 +139,7 @@ const deletePerson = defineRoute({
   summary: 'Delete and deprovision a user',
   method: 'DELETE',
   path: `${PATH}/{id}`,
+  fencing: 'removal',
   answers: [{ status: 204, description: 'The user was deleted and deprovisioned.' }],
   handle: async (call, { ask }) => {
     await ask(directory).deletePerson({ ...call.path, by: scimClient(call.caller) });
