@@ -48,6 +48,8 @@ export const SLOW = [
   'actors/fleet/posture',
   'actors/gateways/push/faults',
   'actors/gateways/push/upgrade',
+  'actors/kill-list/causes-of-2-0',
+  'actors/kill-list/random-causes',
   'actors/limiter/shared-budget',
   'actors/releases/company',
   'actors/releases/verdict',

@@ -169,3 +169,8 @@ export function directoryRoutes(sources: UserSources) {
     relinkAllUsers(sources),
   ];
 }
+
+/** Whether a user is deprovisioned under any of their names, for the response to a lift. */
+export async function hasDeparted(ask: Ask, user: string): Promise<boolean> {
+  return (await ask(directory).blocked({ users: [user] })).departed.length > 0;
+}

@@ -5,8 +5,8 @@
  *
  * Owns the `kill-list` stream: kills, lifts and expirations. An expiration is a lift that a replica
  * writes once the storage clock has passed it. Follows identity bindings, so that a kill covers all
- * of a user's names, and the directory's leavers, whose addresses it kills (`leavers.ts`). Calls:
- * `contract.ts`. Logic: `decide.ts`.
+ * of a user's names, and the directory's leavers, whose addresses it kills (`leavers.ts`). A kill
+ * can thus have several causes (`causes.ts`). Calls: `contract.ts`. Logic: `decide.ts`.
  *
  * After a crash the view is replayed, and after a failover lost kills are repeated.
  * Bounds: `KILL_LIST_ENTRIES_MAX` entries, and the runtime's queues and batches.
@@ -22,20 +22,22 @@ import { AcceptedSettings } from '#storage/writes/accepted-settings.js';
 import type { StorageEnvironment } from '#storage/writes/actor-parts.js';
 import { streamActor } from '#storage/writes/actors.js';
 import type { StorageTypes, Views } from '#storage/writes/storage-types.js';
-import { type KillListBroadcast, type KillListVersion, killList } from './contract.js';
-import { decideKills, missingKills } from './decide.js';
+import { listedEntry } from './causes.js';
+import {
+  type KillEntry,
+  type KillListBroadcast,
+  type KillListVersion,
+  killList,
+} from './contract.js';
+import { decideKills, expiredKills, missingKills } from './decide.js';
 import { KillListDraft } from './draft.js';
 import { KilledMembers } from './killed-members.js';
-import { dueLeavers, unkilledLeavers } from './leavers.js';
-import { KnownKills, liftNoteKey } from './lost-kills.js';
+import { dueLeavers, unkilledLeavers, unlistedLeavers } from './leavers.js';
+import { KnownKills, liftNoteKeys } from './lost-kills.js';
+import { causesOf, KILL_CAUSES_STREAM } from './views/kill-causes.js';
 import { LEAVER_KILLS_STREAM } from './views/leaver-kills.js';
 import { LEAVERS_STREAM } from './views/leavers.js';
-import {
-  isKillActive,
-  KILL_LIST_STREAM,
-  type KillListState,
-  LinkedKillList,
-} from './views/state.js';
+import { KILL_LIST_STREAM, type KillListState, LinkedKillList } from './views/state.js';
 
 /** The polling interval, which bounds how late another replica's change is seen without NOTIFY. */
 const POLL_MS = 200;
@@ -53,16 +55,16 @@ export function killListActor(
     killList,
     environment,
     () => ({
-      follows: [KILL_LIST_STREAM, LEAVERS_STREAM, LEAVER_KILLS_STREAM],
+      follows: [KILL_LIST_STREAM, LEAVERS_STREAM, LEAVER_KILLS_STREAM, KILL_CAUSES_STREAM],
       shares: [bindingsView],
-      appendsTo: [KILL_LIST_STREAM, LEAVER_KILLS_STREAM],
+      appendsTo: [KILL_LIST_STREAM, LEAVER_KILLS_STREAM, KILL_CAUSES_STREAM],
       emptyState: (views: Views) => new LinkedKillList(views.use(bindingsView)),
       apply: (state, record) => state.apply(record),
       reads: {
         version: (state, _, context) => versionOf(state, context),
         list: (state, _, context) => ({
           ...versionOf(state, context),
-          entries: [...state.entries.values()],
+          entries: [...state.entries.values()].map((entry) => withCauses(state, entry)),
         }),
         unkilledLeavers,
         firstOf: (state, targets, { storeTimeMs }) => {
@@ -84,12 +86,10 @@ export function killListActor(
       due: (state, storeTimeMs) => {
         const lost = known.nextBatch();
         if (lost.length > 0) return [{ kind: 'repeatLost', payload: lost }];
-        for (const entry of state.entries.values()) {
-          if (!isKillActive(entry, storeTimeMs)) return [LIFT_EXPIRED];
-        }
-        if (dueLeavers(state).length > 0) return [FOLLOW_LEAVERS];
+        if (expiredKills(state, storeTimeMs).length > 0) return [LIFT_EXPIRED];
+        if (dueLeavers(state).length + unlistedLeavers(state).length > 0) return [FOLLOW_LEAVERS];
         if (members.outdatedKills(state).length > 0) return [FOLLOW_TEAMS];
-        return missingKills(state, state.entries, storeTimeMs).length > 0 ? [FOLLOW_RENAMES] : [];
+        return missingKills(state, storeTimeMs).length > 0 ? [FOLLOW_RENAMES] : [];
       },
       inspect: (state) => ({ version: state.version, entries: state.entries.size }),
     }),
@@ -100,7 +100,11 @@ export function killListActor(
 function documentsOf({ kind, payload: kills }: WriteOf<typeof killList>): DocumentKey[] {
   if (kind !== 'repeatLost') return [];
   const epochs = new Set(kills.map(({ epoch }) => epoch));
-  return [...kills.map(({ entry }) => liftNoteKey(entry)), ...[...epochs].map(lossKey)];
+  return [...kills.flatMap(({ entry }) => liftNoteKeys(entry)), ...[...epochs].map(lossKey)];
+}
+
+function withCauses(state: LinkedKillList, entry: KillEntry): KillEntry {
+  return entry.kind === 'user' ? listedEntry(entry, causesOf(state, entry)) : entry;
 }
 
 function versionOf(state: KillListState, context: ReadContext<StorageTypes>): KillListVersion {
@@ -108,11 +112,13 @@ function versionOf(state: KillListState, context: ReadContext<StorageTypes>): Ki
 }
 
 function broadcastOf(
-  state: KillListState,
+  state: LinkedKillList,
   context: ReadContext<StorageTypes>,
   routine: boolean,
 ): KillListBroadcast | undefined {
-  const changes = state.pendingBroadcast.splice(0);
+  const changes = state.pendingBroadcast
+    .splice(0)
+    .map((one) => (one.type === 'kill' ? { ...one, entry: withCauses(state, one.entry) } : one));
   const [first] = changes;
   if (first) {
     // If a record was replaced before it was read, signal a gap so that mirrors reload the list.

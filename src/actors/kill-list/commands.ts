@@ -25,15 +25,24 @@ import { SimilarNames } from '#policy/names/similar-names.js';
 import { counted } from '#runtime/text/plural.js';
 import { type Clock, systemClock } from '#runtime/time/clock.js';
 import { DAY_MS, HOUR_MS, SECOND_MS } from '#runtime/time/units.js';
+import { storedName } from '#summaries/displayed-names.js';
 import {
   type AckStatus,
   isFullyAcknowledged,
   type KillWait,
   type ListPosition,
 } from './ack-status.js';
+import {
+  administratorsKill,
+  causesIn,
+  causeToLift,
+  describedCause,
+  isDeactivated,
+} from './cause-text.js';
 import { earlierKillSentence, endsLater } from './earlier-kill.js';
 import { killChecked, storedTarget, type Target } from './kill-target.js';
 import { intendedKind, KILL_KINDS } from './kinds.js';
+import { liftOutput } from './lift-output.js';
 import { ownKillWarning } from './own-kill.js';
 import { type killEntry, killListDocument, killResult, liftResult } from './schemas.js';
 import { fetchMarks, type Marks } from './unmatched-marks.js';
@@ -163,7 +172,8 @@ async function killAndWait(
 function warnOfEarlierKill(request: KillRequest, killed: Killed['value'], output: Output): void {
   const earlier = earlierKillSentence(killed);
   if (earlier === undefined) return;
-  const isLonger = killed.outcome === 'kept' && endsLater(killed.entry, request);
+  const kept = administratorsKill(killed.entry) ?? killed.entry;
+  const isLonger = killed.outcome === 'kept' && endsLater(kept, request);
   const advice = isLonger ? ' To shorten it, repeat the command with --shorten.' : '';
   output.err(`halo: ${printable(`${request.kind} ${request.id}: ${earlier}`)}${advice}\n`);
 }
@@ -180,8 +190,11 @@ async function announceWait(
   else await output.write(terminalWidth() ? paragraphText(sentences) : factsText(facts));
 }
 
-function killSentence({ kind, id, expiresAt }: Received<typeof killEntry>): string {
-  return `Killed ${kind} ${id}. It is blocked until ${expiresAt ?? 'the kill is lifted'}.`;
+function killSentence(entry: Received<typeof killEntry>): string {
+  const { kind, id, causes } = entry;
+  const end = administratorsKill(entry)?.expiresAt ?? 'the kill is lifted';
+  const more = isDeactivated(causes) ? ', and for as long as SCIM has the user deactivated' : '';
+  return `Killed ${kind} ${id}. It is blocked until ${end}${more}.`;
 }
 
 function warnOfGap({ gap }: Marks, output: Output): void {
@@ -198,6 +211,15 @@ const COLUMNS: readonly Column<Entry>[] = [
   below({ heading: 'REASON', value: ({ reason }) => reason }),
 ];
 
+/** Only a list in which a deactivation is a cause has this column. */
+const CAUSE: Column<Entry> = { heading: 'CAUSE', value: (entry) => causesIn(entry)[0]?.type ?? '' };
+
+/** A kill with several causes has a row for each. */
+function rowsOf(entry: Entry): Entry[] {
+  if (entry.causes === undefined) return [entry];
+  return entry.causes.map((one) => ({ ...entry, expiresAt: undefined, ...one, causes: [one] }));
+}
+
 const MARK: Column<Entry> = {
   heading: 'NOTE',
   isBelow: true,
@@ -213,8 +235,10 @@ async function listKills(api: Api, output: Output): Promise<CommandOutput> {
   const isMarked = entries.some(({ unmatched }) => unmatched !== undefined);
   const count = counted(entries.length, 'kill is', 'kills are');
   const verdict = terminalWidth() === undefined ? '' : `\n${count} active.\n`;
-  const columns = isMarked ? [...COLUMNS, MARK] : COLUMNS;
-  const rows = newestOnTop(entries, ({ at }) => Date.parse(at));
+  const hasCauses = entries.some(({ causes }) => causes !== undefined);
+  const shown = hasCauses ? COLUMNS.toSpliced(2, 0, CAUSE) : COLUMNS;
+  const columns = isMarked ? [...shown, MARK] : shown;
+  const rows = newestOnTop(entries, ({ at }) => Date.parse(at)).flatMap(rowsOf);
   const text = screenfulTable(columns, rows, verdict);
   return { value: { ...list, entries }, text };
 }
@@ -223,12 +247,14 @@ const LIFT: CommandSpec = {
   usage: 'lift <kind> <id>',
   alias: 'unkill',
   firstWords: KILL_KINDS,
-  description: 'Lift a kill; does nothing if the target is not killed',
+  description: 'Lift a kill, and report what still blocks the target',
   prepare: ({ words }) => {
     const { kind, id } = targetOf(words);
     return async (api, output) => {
       const list = await readList(api);
-      const query = { seen: positionOf(list) };
+      const stored = storedName(kind, id).toLowerCase();
+      const entry = list.entries.find((one) => one.kind === kind && one.id === stored);
+      const query = { cause: causeToLift(entry), seen: positionOf(list) };
       const lift = async (one: string) =>
         readAs(
           liftResult,
@@ -242,18 +268,13 @@ const LIFT: CommandSpec = {
       const isName = kind === 'device' && literal.lifted === false;
       const resolved = isName ? await resolveDevice(api, id, output) : id;
       const value = resolved === id ? literal : await lift(resolved);
-      const place = ['version', String(value.version)] as const;
-      // Report a no-op, or a misspelled name would look lifted while the target stays killed.
-      const wasKilled = value.lifted !== false;
-      const nothing = ['lifted', `nothing: ${kind} ${id} was not killed`] as const;
-      const sentence = wasKilled
-        ? `Lifted the kill of ${kind} ${id}.`
-        : `Nothing was lifted: ${kind} ${id} was not killed.`;
+      const { facts, sentence, notices } = liftOutput({ kind, id }, value);
+      for (const notice of notices) output.err(`halo: ${printable(notice)}\n`);
+      const wasKilled = value.lifted !== false || value.remaining !== undefined;
       const meant = wasKilled ? undefined : similarKill(list.entries, { kind, id });
       if (meant !== undefined)
         output.err(`halo: did you mean ${printable(meant)}? It stays killed\n`);
-      const text = factsText(wasKilled ? [place] : [nothing, place]);
-      return { value, text, sentence, hasFailed: meant !== undefined };
+      return { value, text: factsText(facts), sentence, hasFailed: meant !== undefined };
     };
   },
 };
@@ -329,11 +350,14 @@ async function kill(api: Api, request: KillRequest): Promise<Killed> {
   const input = { path: { kind, id }, query, body: { reason, expiresAt } };
   const value = readAs(killResult, await api.call('PUT /api/v1/kill-list/{kind}/{id}', input));
   const { entry, epoch, version } = value;
+  const own = administratorsKill(entry) ?? entry;
+  const others = causesIn(entry).filter(({ type }) => type !== 'administrator');
   const facts: Facts = [
     ['killed', `${entry.kind} ${entry.id}`],
-    ['reason', entry.reason],
-    ['by', entry.by],
-    ['expires', entry.expiresAt ?? 'never'],
+    ['reason', own.reason],
+    ['by', own.by],
+    ['expires', own.expiresAt ?? 'never'],
+    ...others.map((cause) => ['also', describedCause(cause)] as const),
     ['version', String(version)],
   ];
   return { value, place: { epoch, version }, facts };

@@ -7,7 +7,7 @@ import type { Info } from '#http/schema/info.js';
 import type { Members } from '#policy/files/teams-file.js';
 import { actor, broadcast, type Client, read, write } from '#runtime/actors/contract.js';
 import type { ByAdmin } from '#storage/writes/idempotency.js';
-import type { killEntry } from './schemas.js';
+import type { killCause, killEntry } from './schemas.js';
 
 export interface KillTarget {
   /** A lowercase word, such as `agent`. Device authentication enforces `device` and `user`. */
@@ -15,10 +15,29 @@ export interface KillTarget {
   readonly id: string;
 }
 
-/** An active kill. `by` identifies the administrator who created it. */
+/** An active kill, as its longest cause describes it. Only responses have `causes`. */
 export type KillEntry = Info<typeof killEntry>;
+export type KillCause = Info<typeof killCause>;
 
-/** Creates a kill or changes its expiration. Changing only the reason has no effect. */
+export type CauseType = KillCause['type'];
+export type Cause = Omit<KillCause, 'type'>;
+
+export interface Deactivation extends Cause {
+  /** The address that was blocked. The kill also covers the names that are linked to it. */
+  readonly address: string;
+  /** The SCIM user. Null if only the entry is known, which then names the user in its reason. */
+  readonly scimId: string | null;
+}
+
+/** Why one name is killed (`causes.ts`). */
+export interface Causes {
+  readonly administrator: Cause | null;
+  readonly deactivations: readonly Deactivation[];
+  /** Whether the deactivations have outlasted an administrator's kill. */
+  readonly isRemainder: boolean;
+}
+
+/** Creates an administrator's kill or changes its expiration. A new reason alone has no effect. */
 export interface Kill extends KillTarget, ByAdmin {
   readonly reason: string;
   readonly expiresAtMs?: number;
@@ -37,12 +56,14 @@ export interface Killed {
   readonly entry: KillEntry;
   /** Absent in responses that an older release stored for retries. */
   readonly outcome?: 'created' | 'replaced' | 'kept';
-  /** The active kill that this call has replaced. */
+  /** The administrator's kill that this call has replaced. */
   readonly replaced?: KillEntry;
 }
 
-/** Ends a kill. It does nothing if the target is not killed. */
+/** Ends one cause of a kill. It does nothing if the target is not killed. */
 export interface Lift extends KillTarget, ByAdmin {
+  /** By default, the administrator's kill ends, or else the deactivations; see `lift.ts`. */
+  readonly cause?: CauseType;
   /** The list that the caller saw. The lift fails if the target has been killed since. */
   readonly seen?: { readonly epoch: string; readonly version: number };
 }
@@ -52,10 +73,12 @@ export interface Lifted {
   readonly epoch: string;
   readonly version: number;
   /**
-   * Whether the target had a kill to lift. Absent in responses that an older release stored for
+   * Whether a cause has ended. Absent in responses that an older release stored for
    * retries.
    */
   readonly lifted?: boolean;
+  /** The causes for which the target stays killed, if any. */
+  readonly remaining?: readonly KillCause[];
   /** Set if the lift had `seen`. */
   readonly checked?: boolean;
 }
@@ -63,6 +86,7 @@ export interface Lifted {
 /** A kill that this replica saw in an earlier epoch, and that the current one lacks. */
 export interface KnownKill {
   readonly entry: KillEntry;
+  readonly causes: Causes;
   readonly members: Members | undefined;
   readonly epoch: string;
   /** When the replica last confirmed its view of that epoch, by the storage clock. */
@@ -123,7 +147,7 @@ export const killList = actor(
     followLeavers: write<void, Lifted>({ operator: true, revokes: true, usesReserve: true }),
     /** Internal: repeats the kills that a failover or restore has lost. */
     repeatLost: write<readonly KnownKill[], Lifted>({ operator: true, revokes: true }),
-    /** Internal: lifts the kills that have expired by the storage clock. */
+    /** Internal: ends the administrators' kills that have expired by the storage clock. */
     liftExpired: write<void, Lifted>(),
   },
 );

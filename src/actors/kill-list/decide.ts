@@ -3,31 +3,39 @@
  * blocks a target, such as a user or a model, and a lift ends it. Administrators make both; the
  * server also does when a user is renamed, a team changes, a kill expires or a failover loses one.
  */
-import type { OverlaidMap } from '#runtime/collections/overlaid-map.js';
 import { problemError } from '#runtime/problem.js';
 import { type Loss, lossKey } from '#storage/lost-writes.js';
 import type { Writes } from '#storage/writes/actor-parts.js';
-import { SERVER } from '#storage/writes/audit-event-kinds.js';
 import { requireInOrder } from '#storage/writes/object-versions.js';
-import { storedName } from '#summaries/displayed-names.js';
+import {
+  causeOf,
+  endOf,
+  listedEntry,
+  longestCause,
+  mergedCauses,
+  missingCauses,
+  withoutExpired,
+} from './causes.js';
+import { addCause, copyCauses, endCauses } from './changes.js';
 import type {
+  Cause,
+  Causes,
   Kill,
   KillEntry,
   Killed,
   KillTarget,
   KnownKill,
   killList,
-  Lift,
   Lifted,
 } from './contract.js';
 import { KILL_LIST_ENTRIES_MAX, type KillListDraft } from './draft.js';
-import { killedEvent, liftedData } from './events.js';
-import { coverKill, followLeavers } from './leavers.js';
-import { hasLaterLiftNote, isCovered, noteLift } from './lost-kills.js';
+import { followLeavers } from './leavers.js';
+import { isKilledSince, lift } from './lift.js';
+import { hasLaterLiftNote, lostCauses } from './lost-kills.js';
 import { killListProblems } from './problems.js';
 import { LIFTED_KEPT_MS } from './slots.js';
-import { isLeaverKill } from './views/leaver-reason.js';
-import { endOf, isKillActive, type LinkedKillList, targetKey } from './views/state.js';
+import { causesOf } from './views/kill-causes.js';
+import { isKillActive, type LinkedKillList, targetKey } from './views/state.js';
 
 /** Expirations per commit. The rest follow on the next poll; no caller waits for them. */
 const LIFT_BATCH_MAX = 500;
@@ -42,71 +50,66 @@ export const decideKills: Writes<typeof killList, KillListDraft> = {
   repeatLost,
 };
 
-/** The kills to add so that every name of a killed user is covered, up to the list's capacity. */
+/** The names that lack a cause of a linked name's kill, up to the list's capacity. */
 export function missingKills(
   state: LinkedKillList,
-  entries: Pick<OverlaidMap<string, KillEntry>, 'get' | 'size'> & { values(): Iterable<KillEntry> },
   nowMs: number,
-): readonly KillEntry[] {
+  tables: LinkedKillList | KillListDraft = state,
+): readonly KillTarget[] {
   if (!state.links.hasLinks) return [];
-  const missing = new Map<string, KillEntry>();
+  const { entries } = tables;
+  const missing = new Map<string, KillTarget>();
   for (const entry of entries.values()) {
-    if (entry.kind !== 'user' || !isKillActive(entry, nowMs)) continue;
-    for (const target of state.targetsOf(entry)) {
-      const existing = missing.get(targetKey(target)) ?? entries.get(targetKey(target));
-      if (existing === undefined || endOf(existing) < endOf(entry)) {
-        missing.set(targetKey(target), { ...entry, ...target });
-      }
+    if (entry.kind !== 'user') continue;
+    for (const name of state.targetsOf(entry).slice(1)) {
+      const own = causesOf(tables, entries.get(targetKey(name)));
+      const linked = withoutExpired(causesOf(tables, entry), nowMs);
+      if (longestCause(missingCauses(own, linked))) missing.set(targetKey(name), name);
     }
   }
-  // Repeated kills can take the list beyond its limit, and a negative end would count from the
-  // back.
-  return [...missing.values()].slice(0, Math.max(0, KILL_LIST_ENTRIES_MAX - entries.size));
+  let capacity = KILL_LIST_ENTRIES_MAX - entries.size;
+  return [...missing.values()].filter((name) => entries.get(targetKey(name)) || capacity-- > 0);
 }
 
 function followRenames(draft: KillListDraft): Lifted {
-  const { state, entries, unit } = draft;
-  for (const entry of missingKills(state, entries, unit.nowMs)) {
-    unit.evidence.record(
-      killedEvent(draft, { ...entry, by: SERVER }, entries.get(targetKey(entry))),
-    );
-    draft.kill({ ...entry, atMs: draft.timeOfKill(entry) });
+  const { nowMs } = draft.unit;
+  for (const name of missingKills(draft.state, nowMs, draft)) {
+    copyCauses(draft, name, { causes: withoutExpired(draft.causesOfIdentity(name), nowMs) });
   }
   return draft.position();
 }
 
 /** Stores each kill again whose team has other members now. Gateways then recheck their calls. */
 function followTeams(draft: KillListDraft): Lifted {
-  const { state, entries, members, unit } = draft;
+  const { state, members, unit } = draft;
   for (const stored of members.outdatedKills(state)) {
-    const entry = entries.get(targetKey(stored));
+    const entry = draft.entryOf(stored);
     if (entry === undefined || !isKillActive(entry, unit.nowMs)) continue;
     // An earlier write of this batch may have stored the members already.
     if (draft.storedTeams.some(({ name }) => name === entry.id)) continue;
-    unit.evidence.record(killedEvent(draft, { ...entry, by: SERVER }, entry));
-    draft.kill(entry);
+    copyCauses(draft, entry, { causes: draft.causesOf(entry), atMs: entry.atMs });
   }
   return draft.position();
 }
 
 /**
- * Repeats the kills that a failover or restore has lost, unless they may have been lifted since. It
- * ignores the list's limit: these kills were within it, and none may be dropped.
+ * Repeats the causes that a failover or restore has lost, unless they may have been lifted since.
+ * It ignores the list's limit: these kills were within it, and none may be dropped.
  */
 function repeatLost(draft: KillListDraft, kills: readonly KnownKill[]): Lifted {
-  const { state, entries, unit } = draft;
+  const { state, unit } = draft;
   const liftTimes = state.liftTimes();
-  for (const { entry, members, epoch, seenAtMs } of kills) {
-    const name = targetKey(entry);
+  for (const known of kills) {
+    const { entry, members, epoch, seenAtMs } = known;
     // A replica that was cut off for longer than lifts are kept cannot rule one out.
-    const mayBeLifted =
-      seenAtMs + LIFTED_KEPT_MS < unit.nowMs ||
-      (liftTimes.get(name) ?? 0) > entry.atMs ||
-      hasLaterLiftNote(unit, entry);
-    const current = entries.get(name);
-    if (mayBeLifted || isCovered(entry, current) || !isKillActive(entry, unit.nowMs)) continue;
-    unit.evidence.record(killedEvent(draft, { ...entry, by: SERVER }, current));
-    draft.kill(entry, members);
+    if (seenAtMs + LIFTED_KEPT_MS < unit.nowMs) continue;
+    // A lift in the stream does not name its cause, so for a user only the notes count.
+    if (entry.kind !== 'user' && (liftTimes.get(targetKey(entry)) ?? 0) > entry.atMs) continue;
+    const lost = causesToRepeat(draft, known);
+    if (longestCause(lost) === undefined) continue;
+    const causes = mergedCauses(draft.causesOf(entry), lost);
+    const atMs = Math.max(entry.atMs, draft.entryOf(entry)?.atMs ?? 0);
+    copyCauses(draft, entry, { causes, atMs, members });
     if (unit.document(lossKey(epoch)) === undefined) {
       const loss: Loss = { epoch, noticedAtMs: unit.nowMs };
       unit.putDocument(lossKey(epoch), JSON.stringify(loss), null);
@@ -116,127 +119,92 @@ function repeatLost(draft: KillListDraft, kills: readonly KnownKill[]): Lifted {
   return draft.position();
 }
 
+function causesToRepeat(draft: KillListDraft, { entry, causes }: KnownKill): Causes {
+  const { unit } = draft;
+  const lost = withoutExpired(lostCauses(causes, draft.causesOf(entry)), unit.nowMs);
+  const { administrator } = lost;
+  const isLifted =
+    administrator !== null && hasLaterLiftNote(unit, entry, 'administrator', administrator);
+  const deactivations = lost.deactivations.filter(
+    (one) => !hasLaterLiftNote(unit, entry, 'deactivation', one),
+  );
+  return {
+    administrator: isLifted ? null : administrator,
+    deactivations,
+    isRemainder: deactivations.length > 0 && (lost.isRemainder || isLifted),
+  };
+}
+
 function kill(draft: KillListDraft, input: Kill): Killed {
-  const { seen } = input;
-  const targets = draft.state.targetsOf(input);
-  const isNewer = (target: KillTarget) => seen !== undefined && isKilledSince(draft, target, seen);
-  if (targets.some((target) => wouldShorten(draft, { ...input, ...target }) && isNewer(target))) {
+  const { nowMs } = draft.unit;
+  const before = withoutExpired(draft.causesOfIdentity(input), nowMs);
+  const earlier = before.administrator;
+  requireKillable(draft, input, earlier);
+  const isKept = earlier !== null && staysDespite(earlier, input);
+  const reason = draft.unit.evidence.mask('reason', input.reason);
+  const administrator = isKept
+    ? earlier
+    : causeOf({ ...input, reason, by: input.by.id, atMs: draft.timeOfKill(input) });
+  const causes = { ...before, administrator };
+  const cause = { ...administrator, reason: input.reason };
+  for (const name of draft.namesThatFit(input)) {
+    const isStored = isKept && !longestCause(missingCauses(draft.causesOf(name), causes));
+    if (isStored && !input.confirmsExisting) continue;
+    const atMs = isStored ? draft.entryOf(name)?.atMs : undefined;
+    addCause(draft, name, { causes, type: 'administrator', cause, by: input.by, atMs });
+  }
+  const { kind, id } = input;
+  const entry = listedEntry(draft.entryOf(input) as KillEntry, causes);
+  const result = { ...draft.position(), entry };
+  if (isKept) return { ...result, outcome: 'kept' };
+  if (earlier === null) return { ...result, outcome: 'created' };
+  return { ...result, outcome: 'replaced', replaced: { kind, id, ...earlier } };
+}
+
+function requireKillable(draft: KillListDraft, input: Kill, earlier: Cause | null): void {
+  const { seen, mayShorten } = input;
+  const shortens = mayShorten && earlier !== null && endOf(input) < endOf(earlier);
+  if (shortens && seen !== undefined && isKilledSince(draft, draft.state.targetsOf(input), seen)) {
     throw problemError(killListProblems.kill_changed);
   }
-  if (targets.some((target) => wouldShorten(draft, { ...input, ...target }))) {
-    requireInOrder(draft.unit, input);
-  }
-  const killed = killOne(draft, input);
-  for (const other of targets.slice(1)) {
-    const fits = draft.entries.get(targetKey(other)) || draft.entries.size < KILL_LIST_ENTRIES_MAX;
-    if (fits) killOne(draft, { ...input, ...other });
-  }
-  return { ...draft.position(), ...killed };
-}
-
-function wouldShorten({ entries }: KillListDraft, input: Kill): boolean {
-  const before = entries.get(targetKey(input));
-  return input.mayShorten === true && before !== undefined && endOf(input) < endOf(before);
-}
-
-function lift(draft: KillListDraft, input: Lift): Lifted {
-  const { seen } = input;
-  const targets = draft.state.targetsOf(input);
-  if (seen !== undefined && targets.some((target) => isKilledSince(draft, target, seen))) {
-    throw problemError(killListProblems.kill_changed);
-  }
-  const all = targets.map((one) => liftOne(draft, { ...input, ...one }));
-  const lifted = all.some((one) => one.lifted);
-  return { ...draft.position(), lifted, ...(seen !== undefined && { checked: true }) };
-}
-
-/** Whether the target has a kill that was stored after that list. Versions need no clock. */
-function isKilledSince(
-  draft: KillListDraft,
-  target: KillTarget,
-  seen: NonNullable<Lift['seen']>,
-): boolean {
-  // The lift of a kill that a failover has lost also keeps that kill from being repeated.
-  if (seen.epoch !== draft.unit.epoch) return true;
-  const entry = entryToLift(draft, target);
-  return entry !== undefined && (draft.entryVersions.get(targetKey(entry)) ?? 0) > seen.version;
-}
-
-function killOne(draft: KillListDraft, input: Kill): Omit<Killed, 'epoch' | 'version'> {
-  const { nowMs, evidence } = draft.unit;
-  const { kind, id, by, expiresAtMs } = input;
-  if (expiresAtMs !== undefined && expiresAtMs <= nowMs) {
-    throw problemError(killListProblems.kill_already_expired);
-  }
-  const before = draft.entries.get(targetKey(input));
-  const active = before && isKillActive(before, nowMs) ? before : undefined;
-  if (active !== undefined && staysDespite(active, input)) {
-    coverKill(draft, active, input);
-    if (input.confirmsExisting) {
-      evidence.record(killedEvent(draft, { ...active, by, reason: input.reason }, active));
-      draft.kill(active);
-    }
-    return { entry: active, outcome: 'kept' };
-  }
-  if (!before && draft.entries.size >= KILL_LIST_ENTRIES_MAX) {
+  if (shortens) requireInOrder(draft.unit, input);
+  if (endOf(input) <= draft.unit.nowMs) throw problemError(killListProblems.kill_already_expired);
+  if (draft.entryOf(input) === undefined && draft.entries.size >= KILL_LIST_ENTRIES_MAX) {
     const detail = `The kill list is at its limit of ${KILL_LIST_ENTRIES_MAX}. Lift some kills.`;
     throw problemError(killListProblems.kill_list_full, detail);
   }
-  evidence.record(killedEvent(draft, input, before));
-  const reason = evidence.mask('reason', input.reason);
-  const expiry = expiresAtMs === undefined ? {} : { expiresAtMs };
-  const atMs = draft.timeOfKill(input);
-  const entry: KillEntry = { kind, id, reason, by: by.id, atMs, ...expiry };
-  draft.kill(entry);
-  return active ? { entry, outcome: 'replaced', replaced: active } : { entry, outcome: 'created' };
 }
 
-/** Whether an active kill stays as it is when its target is killed again. */
-function staysDespite(active: KillEntry, input: Kill): boolean {
-  // A permanent kill replaces a leaver's, so that a reactivation in SCIM cannot lift it.
-  if (isLeaverKill(active) && input.expiresAtMs === undefined) return false;
-  return input.mayShorten ? endOf(active) === endOf(input) : endOf(active) >= endOf(input);
+/** Whether an administrator's kill stays as it is when its target is killed again. */
+function staysDespite(earlier: Cause, input: Kill): boolean {
+  return input.mayShorten ? endOf(earlier) === endOf(input) : endOf(earlier) >= endOf(input);
 }
 
-function entryToLift(draft: KillListDraft, target: KillTarget): KillEntry | undefined {
-  return draft.entries.get(targetKey(target)) ?? inOtherSpelling(draft, target);
-}
-
-function liftOne(draft: KillListDraft, { kind, id, by }: Lift): Lifted {
-  const entry = entryToLift(draft, { kind, id });
-  if (entry) {
-    const data = liftedData(draft, entry, draft.version + 1);
-    draft.unit.evidence.record({ kind: 'kill-list.lifted', by, data });
-    draft.lift(entry, by.id);
+/** The targets whose administrator's kill has expired, whether or not the entry shows it. */
+export function expiredKills(
+  state: LinkedKillList,
+  nowMs: number,
+  tables: LinkedKillList | KillListDraft = state,
+): KillTarget[] {
+  const expired = new Map<string, KillTarget>();
+  for (const kills of [tables.entries, state.leavers.covered]) {
+    for (const kill of kills.values()) {
+      if (isKillActive(kill, nowMs)) continue;
+      const causes = causesOf(tables, tables.entries.get(targetKey(kill)));
+      if (withoutExpired(causes, nowMs) === causes) continue;
+      if (expired.size < LIFT_BATCH_MAX) expired.set(targetKey(kill), kill);
+    }
   }
-  if (draft.canFailOver) {
-    noteLift(draft.unit, entry ?? { kind, id: storedName(kind, id) });
-  }
-  return { ...draft.position(), lifted: entry !== undefined };
+  return [...expired.values()];
 }
 
-/** Finds a kill stored with an untrimmed ID (by an older release) or as `storedName` spells it. */
-function inOtherSpelling(
-  { entries }: KillListDraft,
-  { kind, id }: KillTarget,
-): KillEntry | undefined {
-  const ids = [id, storedName(kind, id)];
-  return [...entries.values()].find((one) => one.kind === kind && ids.includes(one.id.trim()));
-}
-
-/** Lifts expired kills. It runs under the stream's lock, so only one replica lifts each. */
+/** Ends expired kills. It runs under the stream's lock, so only one replica ends each. */
 function liftExpired(draft: KillListDraft): Lifted {
-  const { unit, version } = draft;
-  const expired = [...draft.entries.values()]
-    .filter((entry) => !isKillActive(entry, unit.nowMs))
-    .slice(0, LIFT_BATCH_MAX);
-  unit.evidence.recordAll(
-    expired.map((entry, index) => ({
-      kind: 'kill-list.expired',
-      by: SERVER,
-      data: liftedData(draft, entry, version + index + 1),
-    })),
-  );
-  for (const entry of expired) draft.lift(entry, '');
+  const { nowMs } = draft.unit;
+  const endings = expiredKills(draft.state, nowMs, draft).map((target) => {
+    const causes = withoutExpired(draft.causesOf(target), nowMs);
+    return { target, causes, type: 'administrator', by: undefined } as const;
+  });
+  endCauses(draft, endings);
   return draft.position();
 }

@@ -3,13 +3,17 @@
  * top. `kill` and `lift` raise the list's version and append a record to the batch, so that the
  * batch's next write already sees the change. `decide.ts` decides which changes to make.
  */
+import { isDeepStrictEqual } from 'node:util';
 import type { Members, Team } from '#policy/files/teams-file.js';
 import type { Slots } from '#storage/writes/slots.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
-import type { KillEntry, KillTarget, KnownKill, Lifted } from './contract.js';
+import { entryOf, longestCause, mergedCauses, NO_CAUSES } from './causes.js';
+import type { Causes, KillEntry, KillTarget, KnownKill, Lifted } from './contract.js';
 import { type KilledMembers, membersOf } from './killed-members.js';
 import { freeSlotsOf } from './slots.js';
+import { causesOf, causesRecord } from './views/kill-causes.js';
 import { type LeaverKill, leaverKillRecord } from './views/leaver-kills.js';
+import type { Leaver } from './views/leavers.js';
 import {
   type KillListRecord,
   type LinkedKillList,
@@ -29,6 +33,9 @@ export class KillListDraft {
   readonly entryVersions;
   /** The last deactivation or reactivation that was applied to each user, by address. */
   readonly leaverKills;
+  readonly latestLeavers;
+  /** The causes of users' kills, by name. Read them with `causesOf`. */
+  readonly storedCauses;
   /** The list's version. Every kill and every lift raises it by one. */
   version: number;
   /** The kills from before a failover that this batch has repeated, or found no need to repeat. */
@@ -49,6 +56,8 @@ export class KillListDraft {
     this.entries = unit.over(state.entries);
     this.entryVersions = unit.over(state.entryVersions);
     this.leaverKills = unit.over(state.leavers.applied);
+    this.latestLeavers = state.latestLeavers;
+    this.storedCauses = unit.over(state.storedCauses);
     this.version = state.version;
     this.slots = unit.over(state.slots.byName);
     this.freeSlots = freeSlotsOf(state.slots, unit.nowMs);
@@ -63,8 +72,33 @@ export class KillListDraft {
     return Math.max(this.unit.nowMs, this.entries.get(targetKey(target))?.atMs ?? 0);
   }
 
-  /** Adds a kill, or replaces the target's kill, whose slot it then keeps. */
-  kill(entry: KillEntry, knownMembers?: Members): void {
+  entryOf(target: KillTarget): KillEntry | undefined {
+    return this.entries.get(targetKey(target));
+  }
+
+  causesOf(target: KillTarget): Causes {
+    return causesOf(this, this.entryOf(target));
+  }
+
+  /** The causes of the target's kill, and for a user those under the identity's other names. */
+  causesOfIdentity(target: KillTarget): Causes {
+    const names = this.state.targetsOf(target);
+    return names.map((name) => this.causesOf(name)).reduce(mergedCauses);
+  }
+
+  /** The target, and those of its other names that have an entry or can get one. */
+  *namesThatFit(target: KillTarget): Generator<KillTarget> {
+    for (const name of this.state.targetsOf(target)) {
+      const fits = this.entryOf(name) !== undefined || this.entries.size < KILL_LIST_ENTRIES_MAX;
+      if (fits || name.id === target.id) yield name;
+    }
+  }
+
+  /** Stores the entry that these causes call for. If it replaces an entry, it keeps that slot. */
+  kill(target: KillTarget, causes: Causes, atMs: number, knownMembers?: Members): void {
+    const entry = entryOf(target, causes, atMs);
+    if (entry === undefined) throw new TypeError('A kill needs a cause.');
+    this.storeCauses(target, causes, entry);
     const name = targetKey(entry);
     const version = this.version + 1;
     const isNew = this.entries.get(name) === undefined;
@@ -90,6 +124,7 @@ export class KillListDraft {
     const name = targetKey(target);
     const slot = this.slots.get(name);
     const killedAtMs = this.entries.get(name)?.atMs;
+    this.storeCauses(target, NO_CAUSES, undefined);
     this.entries.delete(name);
     this.slots.delete(name);
     const version = this.version + 1;
@@ -97,7 +132,42 @@ export class KillListDraft {
     this.append({ type: 'lift', version, target, by, atMs, slot, killedAtMs });
   }
 
-  noteLeaverKill(applied: LeaverKill): void {
+  /** Notes that the causes now reflect a deactivation or a reactivation. */
+  noteApplied({ address, version }: Leaver): void {
+    const target = { kind: 'user', id: address };
+    const causes = this.causesOf(target);
+    const covered = this.leaverKills.get(address)?.covered ?? null;
+    this.putLeaverKill({ address, version, covered });
+    this.storeCauses(target, causes, this.entryOf(target));
+  }
+
+  private storeCauses(
+    { kind, id }: KillTarget,
+    causes: Causes,
+    entry: KillEntry | undefined,
+  ): void {
+    if (kind !== 'user') return;
+    const { administrator } = causes;
+    const isCovered = administrator !== null && longestCause(causes) !== administrator;
+    const covered = isCovered ? { kind, id, ...administrator } : null;
+    const applied = this.leaverKills.get(id);
+    const leaverVersion = applied?.version ?? 0;
+    if (!isDeepStrictEqual(covered, applied?.covered ?? null)) {
+      this.putLeaverKill({ address: id, version: leaverVersion, covered });
+    }
+    // A record is never removed, so an ordinary kill, which its entry describes, gets none.
+    const isOrdinary =
+      applied === undefined &&
+      this.storedCauses.get(id) === undefined &&
+      causes.deactivations.length === 0 &&
+      causesOf(this, entry).deactivations.length === 0;
+    if (isOrdinary) return;
+    const stored = { user: id, leaverVersion, causes };
+    this.storedCauses.set(id, stored);
+    this.unit.append(causesRecord(stored));
+  }
+
+  private putLeaverKill(applied: LeaverKill): void {
     this.leaverKills.set(applied.address, applied);
     this.unit.append(leaverKillRecord(applied));
   }

@@ -1,7 +1,8 @@
 /**
  * Describes what a kill did to its target's earlier kill. `halo kill` and the console both use this
- * file, so it imports nothing.
+ * file, so it imports only such files.
  */
+import { administratorsKill, type ListedEntry } from './cause-text.js';
 
 /** The fields of an entry that describe a kill to an administrator. */
 export interface DescribedKill {
@@ -12,7 +13,7 @@ export interface DescribedKill {
 
 /** The fields of a kill's response that concern the earlier kill. */
 export interface KillOutcome {
-  readonly entry: DescribedKill;
+  readonly entry: ListedEntry;
   readonly outcome?: string | undefined;
   readonly replaced?: DescribedKill | undefined;
 }
@@ -28,9 +29,10 @@ export function endsLater(
 
 /** Undefined if the target had no kill. */
 export function earlierKillSentence({ entry, outcome, replaced }: KillOutcome): string | undefined {
-  if (outcome === 'kept') return `It was already killed ${described(entry)}, and that kill stays.`;
+  const kill = administratorsKill(entry) ?? entry;
+  if (outcome === 'kept') return `It was already killed ${described(kill)}, and that kill stays.`;
   if (replaced === undefined) return undefined;
-  const verb = endsLater(replaced, entry) ? 'shortens' : 'extends';
+  const verb = endsLater(replaced, kill) ? 'shortens' : 'extends';
   return `It was already killed ${described(replaced)}, and this ${verb} that kill.`;
 }
 

@@ -1,95 +1,110 @@
 /**
- * Kills the address of a user whom SCIM has deactivated, and lifts that kill after a reactivation.
- * The directory actor decides which addresses these are. An administrator's kill of the same name
- * is never lifted or shortened here.
+ * Makes a deactivation in SCIM a cause of the kill of that user's address, and ends the cause after
+ * a reactivation. The directory actor decides which addresses these are.
  */
 
-import type { Kill, KillEntry, KillTarget, Lifted } from './contract.js';
+import { hasCause, longestCause, missingCauses, withLeaver, withoutExpired } from './causes.js';
+import { addCause, copyCauses, endCauses } from './changes.js';
+import type { KillTarget, Lifted } from './contract.js';
 import { KILL_LIST_ENTRIES_MAX, type KillListDraft } from './draft.js';
-import { killedEvent, liftedData } from './events.js';
 import { noteLift } from './lost-kills.js';
-import { isLeaverKill, leaverReason } from './views/leaver-reason.js';
+import { causesOf, hasLaterLeaver } from './views/kill-causes.js';
+import { leaverReason } from './views/leaver-reason.js';
 import type { Leaver } from './views/leavers.js';
-import { endOf, isKillActive, type LinkedKillList, targetKey } from './views/state.js';
+import type { LinkedKillList } from './views/state.js';
 
 /** Leavers' kills stop at this size of the list, so that an emergency kill always fits. */
 const LEAVERS_FILL_MAX = KILL_LIST_ENTRIES_MAX - 1_000;
 /** Changes per commit. The rest follow on the next poll. */
 const BATCH_MAX = 500;
 
+const userTarget = (id: string): KillTarget => ({ kind: 'user', id });
+
+function needsEntry(state: LinkedKillList, { address, isBlocked }: Leaver): boolean {
+  return isBlocked && state.find('user', address) === undefined;
+}
+
 /** The pending changes that can be applied while the list has `size` entries. */
 export function dueLeavers(state: LinkedKillList, size = state.entries.size): Leaver[] {
   const due: Leaver[] = [];
-  let room = LEAVERS_FILL_MAX - size;
+  let capacity = LEAVERS_FILL_MAX - size;
   for (const leaver of state.leavers.pending.values()) {
-    if (leaver.isBlocked && room-- <= 0) continue;
+    if (needsEntry(state, leaver) && capacity-- <= 0) continue;
     if (due.push(leaver) === BATCH_MAX) break;
   }
   return due;
 }
 
-export function unkilledLeavers({ entries, leavers }: LinkedKillList): string[] {
-  if (entries.size < LEAVERS_FILL_MAX) return [];
-  return [...leavers.pending.values()].filter((one) => one.isBlocked).map((one) => one.address);
+export function unkilledLeavers(state: LinkedKillList): string[] {
+  if (state.entries.size < LEAVERS_FILL_MAX) return [];
+  const pending = [...state.leavers.pending.values()];
+  return pending.filter((one) => needsEntry(state, one)).map((one) => one.address);
+}
+
+/**
+ * The addresses whose deactivation began or ended behind an administrator's permanent kill, without
+ * a new version of the list, as in 2.0. Drops all others from `unreviewed` as it scans.
+ */
+export function unlistedLeavers(state: LinkedKillList): string[] {
+  const { unreviewed } = state.leavers;
+  const unlisted: string[] = [];
+  for (const address of unreviewed) {
+    if (!isUnlisted(state, address)) unreviewed.delete(address);
+    else if (unlisted.push(address) === BATCH_MAX) break;
+  }
+  return unlisted;
+}
+
+function isUnlisted(state: LinkedKillList, address: string): boolean {
+  if (!hasLaterLeaver(state, address)) return false;
+  const causes = causesOf(state, state.find('user', address));
+  if (longestCause(causes) !== causes.administrator) return false;
+  const stored = state.storedCauses.get(address)?.causes.deactivations ?? [];
+  return causes.deactivations.length !== stored.length;
 }
 
 export function followLeavers(draft: KillListDraft): Lifted {
-  for (const leaver of dueLeavers(draft.state, draft.entries.size)) {
-    const { address, version, isBlocked } = leaver;
-    // An earlier write of this batch may have applied it.
-    if ((draft.leaverKills.get(address)?.version ?? 0) >= version) continue;
-    const covered = isBlocked ? block(draft, leaver) : unblock(draft, leaver);
-    draft.noteLeaverKill({ address, version, covered });
+  for (const address of unlistedLeavers(draft.state)) {
+    // An earlier write of this batch may have stored the causes.
+    if (!hasLaterLeaver(draft, address)) continue;
+    const target = userTarget(address);
+    const causes = draft.causesOfIdentity(target);
+    for (const name of draft.namesThatFit(target)) {
+      copyCauses(draft, name, { causes, atMs: draft.entryOf(name)?.atMs });
+    }
   }
+  for (const leaver of dueLeavers(draft.state, draft.entries.size)) applyLeaver(draft, leaver);
   return draft.position();
 }
 
-/** Returns the administrator's temporary kill that the leaver's kill now covers. */
-function block(draft: KillListDraft, { address, user, byType, by }: Leaver): KillEntry | null {
-  const target = { kind: 'user', id: address };
-  const current = draft.entries.get(targetKey(target));
-  if (current !== undefined && current.expiresAtMs === undefined) {
-    return draft.leaverKills.get(address)?.covered ?? null;
+/** Applies the pending changes of a killed user's names, so that a lift leaves no gap. */
+export function applyPendingLeavers(draft: KillListDraft, names: readonly KillTarget[]): void {
+  for (const { kind, id } of names) {
+    const leaver = kind === 'user' ? draft.state.leavers.pending.get(id) : undefined;
+    if (leaver !== undefined) applyLeaver(draft, leaver);
   }
-  const kill = { ...target, reason: leaverReason(user) };
-  draft.unit.evidence.record(
-    killedEvent(draft, { ...kill, by: { type: byType, id: by } }, current),
-  );
-  draft.kill({ ...kill, by, atMs: draft.timeOfKill(target) });
-  return current ?? null;
 }
 
-/** Returns the administrator's temporary kill if it stays covered, by another leaver's kill. */
-function unblock(draft: KillListDraft, leaver: Leaver): KillEntry | null {
-  const { unit, state, entries } = draft;
+function applyLeaver(draft: KillListDraft, leaver: Leaver): void {
+  const { address, version, isBlocked } = leaver;
+  // An earlier write of this batch may have applied it.
+  if ((draft.leaverKills.get(address)?.version ?? 0) >= version) return;
+  const target = userTarget(address);
   const by = { type: leaver.byType, id: leaver.by };
-  let covered = draft.leaverKills.get(leaver.address)?.covered ?? null;
-  const restored = covered !== null && isKillActive(covered, unit.nowMs) ? covered : undefined;
-  for (const target of state.targetsOf({ kind: 'user', id: leaver.address })) {
-    const entry = entries.get(targetKey(target));
-    if (entry?.reason !== leaverReason(leaver.user)) continue;
-    covered = null;
-    if (restored === undefined) {
-      const data = liftedData(draft, entry, draft.version + 1);
-      unit.evidence.record({ kind: 'kill-list.lifted', by, data });
-      draft.lift(entry, by.id);
-      if (draft.canFailOver) noteLift(unit, entry);
-    } else {
-      unit.evidence.record(killedEvent(draft, { ...restored, ...target, by }, entry));
-      draft.kill({ ...restored, ...target, atMs: draft.timeOfKill(target) });
-    }
+  const before = draft.causesOfIdentity(target);
+  const causes = withLeaver(withoutExpired(before, draft.unit.nowMs), leaver);
+  const type = 'deactivation';
+  if (isBlocked) {
+    const cause = { reason: leaverReason(leaver.user) };
+    for (const name of draft.namesThatFit(target))
+      addCause(draft, name, { causes, type, cause, by });
+  } else if (hasCause(missingCauses(causes, before), type)) {
+    const names = draft.state.targetsOf(target);
+    endCauses(
+      draft,
+      names.map((name) => ({ target: name, causes, type, by })),
+    );
+    for (const name of names) noteLift(draft, name, type);
   }
-  return covered;
-}
-
-/** Remembers an administrator's temporary kill of a name that a leaver's kill blocks already. */
-export function coverKill(draft: KillListDraft, active: KillEntry, kill: Kill): void {
-  const { kind, id, expiresAtMs } = kill;
-  const applied = isLeaverKill(active) ? draft.leaverKills.get(id) : undefined;
-  if (applied === undefined || expiresAtMs === undefined) return;
-  if (applied.covered !== null && endOf(applied.covered) >= expiresAtMs) return;
-  const target: KillTarget = { kind, id };
-  const reason = draft.unit.evidence.mask('reason', kill.reason);
-  const covered = { ...target, reason, by: kill.by.id, atMs: draft.unit.nowMs, expiresAtMs };
-  draft.noteLeaverKill({ ...applied, covered });
+  draft.noteApplied(leaver);
 }

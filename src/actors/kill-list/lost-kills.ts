@@ -7,10 +7,13 @@ import { hash } from 'node:crypto';
 import { fromJson } from '#runtime/json.js';
 import type { DocumentKey } from '#storage/store.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
-import type { KillEntry, KillTarget, KnownKill } from './contract.js';
+import { longestCause, missingCauses } from './causes.js';
+import type { Cause, Causes, CauseType, KillTarget, KnownKill } from './contract.js';
+import type { KillListDraft } from './draft.js';
 import { storedMembers } from './killed-members.js';
 import { LIFTED_KEPT_MS } from './slots.js';
-import { endOf, type KillListState, targetKey } from './views/state.js';
+import { causesOf } from './views/kill-causes.js';
+import { type LinkedKillList, targetKey } from './views/state.js';
 
 const LIFT_NOTE_KIND = 'kill-lift';
 /** Kills per commit. The rest follow on the next poll. */
@@ -20,21 +23,24 @@ const REPEAT_BATCH_MAX = 500;
  * The kills that this replica has seen. It outlives the replay that follows a change of history.
  */
 export class KnownKills {
-  private last: { state: KillListState; epoch: string; confirmedAtMs: number } | undefined;
+  private last: { state: LinkedKillList; epoch: string; confirmedAtMs: number } | undefined;
   private readonly missing = new Map<string, KnownKill>();
 
   /**
    * Compares each complete state with the last, and notes the kills that a new epoch lacks.
    * `storeTimeMs` is 0 directly after a replay.
    */
-  observe(state: KillListState, epoch: string, storeTimeMs: number): void {
+  observe(state: LinkedKillList, epoch: string, storeTimeMs: number): void {
     const { last } = this;
     this.last = { state, epoch, confirmedAtMs: storeTimeMs || (last?.confirmedAtMs ?? 0) };
     if (last === undefined || last.epoch === epoch) return;
     for (const [name, entry] of last.state.entries) {
-      if (isCovered(entry, state.entries.get(name))) continue;
+      const causes = causesOf(last.state, entry);
+      const current = causesOf(state, state.entries.get(name));
+      if (longestCause(lostCauses(causes, current)) === undefined) continue;
       const members = storedMembers(last.state, entry);
-      this.missing.set(name, { entry, members, epoch: last.epoch, seenAtMs: last.confirmedAtMs });
+      const seenAtMs = last.confirmedAtMs;
+      this.missing.set(name, { entry, causes, members, epoch: last.epoch, seenAtMs });
     }
   }
 
@@ -48,9 +54,11 @@ export class KnownKills {
   }
 }
 
-/** Whether the current kill lasts as long as the known one, or has replaced it on purpose. */
-export function isCovered(known: KillEntry, current: KillEntry | undefined): boolean {
-  return current !== undefined && (endOf(current) >= endOf(known) || current.atMs > known.atMs);
+/** The known causes that are missing now. A later administrator's kill has replaced an earlier. */
+export function lostCauses(known: Causes, current: Causes): Causes {
+  const missing = missingCauses(current, known);
+  const isReplaced = (current.administrator?.atMs ?? 0) > (known.administrator?.atMs ?? 0);
+  return isReplaced ? { ...missing, administrator: null } : missing;
 }
 
 interface LiftNote {
@@ -58,26 +66,40 @@ interface LiftNote {
   readonly atMs: number;
 }
 
-export function liftNoteKey(target: KillTarget): DocumentKey {
-  return { kind: LIFT_NOTE_KIND, id: hash('sha256', targetKey(target)) };
+function liftNoteKey(target: KillTarget, type: CauseType): DocumentKey {
+  // No kind contains a colon, so the two types never share a key.
+  const name = type === 'administrator' ? targetKey(target) : `${type}:${targetKey(target)}`;
+  return { kind: LIFT_NOTE_KIND, id: hash('sha256', name) };
+}
+
+export function liftNoteKeys(target: KillTarget): DocumentKey[] {
+  const own = liftNoteKey(target, 'administrator');
+  return target.kind === 'user' ? [own, liftNoteKey(target, 'deactivation')] : [own];
 }
 
 /**
- * Stores a note of a lift, so that the kill is not repeated. The lift of a lost kill finds nothing
+ * Stores a note of a lift, so that the cause is not repeated. The lift of a lost kill finds nothing
  * to lift, so the stream alone would have no trace of it.
  */
-export function noteLift(unit: OpenUnitOfWork, target: KillTarget): void {
+export function noteLift(draft: KillListDraft, target: KillTarget, type: CauseType): void {
+  if (!draft.canFailOver) return;
+  const { unit } = draft;
   const note: LiftNote = { epoch: unit.epoch, atMs: unit.nowMs };
-  unit.putDocument(liftNoteKey(target), JSON.stringify(note), unit.nowMs + LIFTED_KEPT_MS);
+  unit.putDocument(liftNoteKey(target, type), JSON.stringify(note), unit.nowMs + LIFTED_KEPT_MS);
 }
 
 /**
- * Whether a kill was lifted after it was made. A lift in the new epoch always is, whatever the two
+ * Whether a cause was lifted after it began. A lift in the new epoch always is, whatever the two
  * servers' clocks show.
  */
-export function hasLaterLiftNote(unit: OpenUnitOfWork, entry: KillEntry): boolean {
-  const body = unit.document(liftNoteKey(entry));
+export function hasLaterLiftNote(
+  unit: OpenUnitOfWork,
+  target: KillTarget,
+  type: CauseType,
+  cause: Cause,
+): boolean {
+  const body = unit.document(liftNoteKey(target, type));
   if (body === undefined) return false;
   const { epoch, atMs } = fromJson(body) as LiftNote;
-  return epoch === unit.epoch || atMs > entry.atMs;
+  return epoch === unit.epoch || atMs > cause.atMs;
 }

@@ -14,8 +14,8 @@ export const killListProblems = problems({
     title: 'The target has been killed again',
     detail: 'Nothing was changed. Look at the current kill, and try again if that is still right.',
     meaning:
-      'The target’s kill is newer than the list that `seen` names, or storage has been restored ' +
-      'since. That kill was neither lifted nor shortened.',
+      'The target’s kill or one of its causes has changed since the list that `seen` names, or ' +
+      'storage has been restored. That kill was neither lifted nor shortened.',
     usualCause:
       'Another administrator killed the target at the same time, or the request arrived late.',
   },

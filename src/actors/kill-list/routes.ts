@@ -7,10 +7,11 @@ import { asAdmin, defineRoute } from '#http/routes/route.js';
 import { infoOf } from '#http/schema/info.js';
 import { fields, instant, name, textLike, userName, word } from '#http/schema/schema.js';
 import { validated } from '#http/schema/validation.js';
+import type { Ask } from '#runtime/actors/contract.js';
 import { storedName } from '#summaries/displayed-names.js';
 import { type KillTarget, killList, type Lift } from './contract.js';
 import { killListProblems } from './problems.js';
-import { killEntry, killListDocument, killResult, liftResult } from './schemas.js';
+import { CAUSE_TYPES, killEntry, killListDocument, killResult, liftResult } from './schemas.js';
 
 /** IDs of this kind are user names, which must be normalized. */
 const USER = 'user';
@@ -36,7 +37,9 @@ const getKillList = defineRoute({
   answers: [
     {
       status: 200,
-      description: 'The kill list. Its ETag is `"<epoch>.<version>"` on every replica.',
+      description:
+        'The kill list. Its ETag is `"<epoch>.<version>"` on every replica. An entry has ' +
+        '`causes` if a deactivation in SCIM is among them.',
       body: killListDocument,
     },
   ],
@@ -98,38 +101,54 @@ const kill = defineRoute({
   },
 });
 
-const lift = defineRoute({
-  operationId: 'lift',
-  summary: 'Lift a kill; does nothing if the target is not killed',
-  method: 'DELETE',
-  path: '/api/v1/kill-list/{kind}/{id}',
-  callers: ['admin'],
-  sample: { kind: 'device' },
-  repeat: 'safe',
-  fencing: 'grant',
-  worksWithoutPolicy: true,
-  pathParameters: byTarget,
-  query: fields({
-    seen: SEEN,
-  }),
-  answers: [
-    {
-      status: 200,
-      description: 'The current kill list version. `lifted` reports whether the target was killed.',
-      body: liftResult,
+/** Whether the user directory blocks a user. That module imports this one, so it is passed in. */
+type IsDeprovisioned = (ask: Ask, user: string) => Promise<boolean>;
+
+const lift = (isDeprovisioned: IsDeprovisioned) =>
+  defineRoute({
+    operationId: 'lift',
+    summary: 'Lift one cause of a kill; does nothing if the target is not killed',
+    method: 'DELETE',
+    path: '/api/v1/kill-list/{kind}/{id}',
+    callers: ['admin'],
+    sample: { kind: 'device' },
+    repeat: 'safe',
+    fencing: 'grant',
+    worksWithoutPolicy: true,
+    pathParameters: byTarget,
+    query: fields({
+      cause: optional(
+        word(CAUSE_TYPES, 'The cause to end. Default: the administrator’s kill, if there is one.'),
+      ),
+      seen: SEEN,
+    }),
+    answers: [
+      {
+        status: 200,
+        description:
+          'The current kill list version. `lifted` reports whether a cause has ended, and ' +
+          '`remaining` lists the causes for which the target stays killed.',
+        body: liftResult,
+      },
+    ],
+    problems: [killListProblems.kill_changed],
+    handle: async (call, { ask }) => {
+      const { cause, seen } = call.query;
+      const request = {
+        ...canonical(call.path),
+        ...(cause !== undefined && { cause }),
+        ...(seen !== undefined && { seen: positionOf(seen) }),
+        ...asAdmin(call),
+      };
+      // The directory is read first, so that its failure cannot follow a stored lift.
+      const deprovisioned = request.kind === USER && (await isDeprovisioned(ask, request.id));
+      const info = {
+        ...(await ask(killList).lift(request)),
+        ...(deprovisioned && { deprovisioned }),
+      };
+      return { status: 200, info };
     },
-  ],
-  problems: [killListProblems.kill_changed],
-  handle: async (call, { ask }) => {
-    const { seen } = call.query;
-    const request = {
-      ...canonical(call.path),
-      ...(seen !== undefined && { seen: positionOf(seen) }),
-      ...asAdmin(call),
-    };
-    return { status: 200, info: await ask(killList).lift(request) };
-  },
-});
+  });
 
 function positionOf(text: string): NonNullable<Lift['seen']> {
   const dot = text.lastIndexOf('.');
@@ -149,4 +168,8 @@ function killable({ kind, id }: KillTarget): KillTarget {
   return { kind, id: storedName(kind, id) };
 }
 
-export const killListRoutes = [getKillList, kill, lift];
+export const killListRoutes = (isDeprovisioned: IsDeprovisioned) => [
+  getKillList,
+  kill,
+  lift(isDeprovisioned),
+];

@@ -2,6 +2,21 @@
 import { array, boolean, optional, string } from 'superstruct';
 import { count, fields, name, textLike, time, word, yesOrNo } from '#http/schema/schema.js';
 
+const causeFields = {
+  reason: name('The stated reason.'),
+  by: name('Who created the kill.'),
+  at: time('When it happened.'),
+  expiresAt: optional(time('When the kill expires. Absent if it never does.')),
+};
+
+export const CAUSE_TYPES = ['administrator', 'deactivation'] as const;
+
+/** One of the reasons why a target is killed. */
+export const killCause = fields({
+  type: word(CAUSE_TYPES, 'An administrator’s kill, or the deactivation of a user in SCIM.'),
+  ...causeFields,
+});
+
 /** One kill list entry. Killed devices and users also fail authentication. */
 export const killEntry = fields({
   kind: textLike(
@@ -11,10 +26,9 @@ export const killEntry = fields({
       'a custom kind.',
   ),
   id: name('The ID of the target. User names are canonicalized.'),
-  reason: name('The stated reason.'),
-  by: name('Who created the kill.'),
-  at: time('When it happened.'),
-  expiresAt: optional(time('When the kill expires. Absent if it never does.')),
+  ...causeFields,
+  /** Absent if an administrator's kill is the only cause. */
+  causes: optional(array(killCause)),
 });
 
 const listPosition = {
@@ -42,7 +56,10 @@ export const killResult = fields({
 
 export const liftResult = fields({
   ...listPosition,
-  lifted: optional(boolean()),
+  lifted: optional(yesOrNo('True if a cause of the kill has ended.')),
+  /** The causes for which the target stays killed. Absent if there are none. */
+  remaining: optional(array(killCause)),
+  deprovisioned: optional(yesOrNo('True if the user is deprovisioned, which no lift ends.')),
   checked: optional(yesOrNo('True if the server applied `seen`.')),
 });
 

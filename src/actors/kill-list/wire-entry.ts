@@ -1,10 +1,18 @@
-import type { KillEntry } from './contract.js';
+import type { KillCause, KillEntry } from './contract.js';
 
-/** Converts a kill to the JSON that gateways receive, whether by push or by polling. */
-export function entryOnTheWire({ kind, id, reason, by, atMs, expiresAtMs }: KillEntry): object {
+/** Converts a kill to the JSON that gateways receive by push. */
+export function entryOnTheWire(entry: KillEntry): object {
+  return { kind: entry.kind, id: entry.id, ...causeOnTheWire(entry) };
+}
+
+/** Converts a kill to the JSON of the whole list, which administrators read too. */
+export function entryWithCauses(entry: KillEntry): object {
+  const causes = entry.causes?.map((cause) => ({ type: cause.type, ...causeOnTheWire(cause) }));
+  return { ...entryOnTheWire(entry), causes };
+}
+
+function causeOnTheWire({ reason, by, atMs, expiresAtMs }: Omit<KillCause, 'type'>): object {
   return {
-    kind,
-    id,
     reason,
     by,
     at: new Date(atMs).toISOString(),

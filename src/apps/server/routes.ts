@@ -43,7 +43,7 @@ import {
 } from '#actors/devices/routes.js';
 import type { KnowsUser, ListCreated } from '#actors/directory/receipt.js';
 import { requiredRoutes } from '#actors/directory/required-routes.js';
-import { directoryRoutes } from '#actors/directory/routes.js';
+import { directoryRoutes, hasDeparted } from '#actors/directory/routes.js';
 import { scimRoutes } from '#actors/directory/scim/http/routes.js';
 import { findingRoutes } from '#actors/findings/routes.js';
 import { compliantDeviceAuthentication } from '#actors/fleet/authentication-route.js';
@@ -126,7 +126,7 @@ const MODULE_APIS = {
   requests: {
     routes: requestRoutes({ ...STOPPED_CALL, ledTeams: (ask, user) => ask(agents).ledTeams(user) }),
   },
-  'kill-list': { routes: killListRoutes },
+  'kill-list': { routes: killListRoutes(hasDeparted) },
   gateways: { routes: [...killListStreamRoutes, ...gatewayRoutes], created: gatewaysCreatedBy },
   devices: {
     routes: [...enrollmentRoutes, ...deviceRoutes],

@@ -260,6 +260,32 @@ t.test('lift prints the version, and reports when nothing was killed', async (t)
   t.equal(asked[1], `DELETE /api/v1/kill-list/user/Ann%20B?seen=${EPOCH}.8`);
 });
 
+t.test('the list shows each cause, and a lift reports what still blocks the user', async (t) => {
+  const own = { type: 'administrator', reason: 'leaked', by: 'ops', at: ENTRY.at };
+  const left = { ...own, type: 'deactivation', reason: 'Ann has left', by: 'okta' };
+  const entry = { ...ENTRY, kind: 'user', id: 'ann', causes: [own, left] };
+  const list = { epoch: EPOCH, version: 8, asOf: ENTRY.at, entries: [entry] };
+  const { asked, halo } = await mockServer(t, [
+    list,
+    { epoch: EPOCH, version: 9, lifted: true, remaining: [left] },
+    { ...list, entries: [] },
+    { epoch: EPOCH, version: 9, lifted: false, deprovisioned: true },
+    list,
+    { items: [], more: false },
+  ]);
+  matches(t, await halo('lift', 'user', 'Ann'), {
+    exitCode: 0,
+    out: /^lifted +the administrator’s kill of user Ann\nremains +Ann has left \(okta\)\n/,
+    err: /stays killed\. Ann has left .* reactivate the user/,
+  });
+  t.equal(asked[1], `DELETE /api/v1/kill-list/user/Ann?cause=administrator&seen=${EPOCH}.8`);
+  t.match((await halo('lift', 'user', 'ann')).err, /deprovisioned.* halo user reinstate ann/);
+  t.match(
+    (await halo('kill', 'list')).out,
+    /ann +administrator .*leaked\n.*ann +deactivation .*left/,
+  );
+});
+
 t.test('a kill says what it did to an earlier one, and shortens it only if told', async (t) => {
   const kill = ['kill', 'agent', 'a/b', '--reason', 'pause', '--expires-at', '2099-01-01T00:00Z'];
   const temporary = { ...ENTRY, reason: 'pause', expiresAt: '2099-01-01T00:00:00.000Z' };

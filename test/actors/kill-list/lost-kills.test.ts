@@ -1,6 +1,8 @@
 /** Running replicas repeat the kills that the database has lost, and record the loss. */
 import t, { type Test } from 'tap';
 import { acceptLosses } from '#actors/audit-chain/writing/accept-loss.js';
+import { directoryActor } from '#actors/directory/actor.js';
+import { directory } from '#actors/directory/contract.js';
 import { killListActor } from '#actors/kill-list/actor.js';
 import { killList } from '#actors/kill-list/contract.js';
 import { ActorHost } from '#runtime/actors/actor-host.js';
@@ -11,6 +13,7 @@ import { systemClock as clock } from '#runtime/time/clock.js';
 import { openLosses } from '#storage/lost-writes.js';
 import { adminParty } from '#storage/writes/audit-event-kinds.js';
 import { TcpProxy } from '../../fixtures/http/tcp-proxy.js';
+import { OKTA } from '../../fixtures/identity/identities.js';
 import { keepAlive } from '../../fixtures/keep-alive.js';
 import { copyTables } from '../../fixtures/postgres/backup.js';
 import { openDatabases, type TestDatabase } from '../../fixtures/postgres/database.js';
@@ -28,15 +31,17 @@ async function openReplica(t: Test, database: TestDatabase) {
   const proxy = await TcpProxy.start(cluster.server);
   t.teardown(() => proxy.stop());
   const store = openStore(t, proxy.urlOf(database.url), { evidence });
-  const actor = killListActor({ store, log, evidence: recorder });
-  const host = new ActorHost([actor], { clock, random, log, onExhausted: () => undefined });
+  const environment = { store, log, evidence: recorder };
+  const actors = [killListActor(environment), directoryActor(environment)];
+  const host = new ActorHost(actors, { clock, random, log, onExhausted: () => undefined });
   t.teardown(() => host.close());
   await host.open();
   const kills = clientOf(killList, host.localRef(killList.name));
   const killed = async () => (await kills.list()).entries.map(({ id }) => id).sort();
   const sees = (id: string) =>
     until(`the kill of ${id}`, async () => (await killed()).includes(id));
-  return { proxy, store, kills, killed, sees };
+  const users = clientOf(directory, host.localRef(directory.name));
+  return { proxy, store, users, kills, killed, sees };
 }
 
 async function repeatedIn(database: TestDatabase): Promise<string[]> {
@@ -90,6 +95,43 @@ t.test('a late replica undoes neither a lift nor the acceptance of the loss', as
   await late.sees('lost');
   t.strictSame(await late.killed(), ['kept', 'lost']);
   t.strictSame(await openLosses(late.store), []);
+});
+
+t.test('each lost cause is repeated, unless that cause was lifted', async (t) => {
+  const database = await cluster.database();
+  const early = await openReplica(t, database);
+  const late = await openReplica(t, database);
+  const user = (id: string) => ({ kind: 'user', id: `${id}@example.com`, reason: 'r', by: ROOT });
+  const deactivate = async (id: string): Promise<void> => {
+    const attributes = JSON.stringify({ emails: [{ value: user(id).id }] });
+    await late.users.createPerson({ id, person: { userName: id, attributes }, by: OKTA });
+    await late.users.changePerson({ id, change: { active: false }, by: OKTA });
+    await late.kills.followLeavers();
+  };
+  await late.kills.kill(user('lifted'));
+  await deactivate('returned');
+  const restore = await copyTables(database);
+  early.proxy.refuse();
+  for (const id of ['returned', 'both']) await late.kills.kill(user(id));
+  for (const id of ['lifted', 'both']) await deactivate(id);
+  late.proxy.refuse();
+  await restore();
+  early.proxy.heal();
+  await early.sees(user('lifted').id);
+  await early.kills.lift(user('lifted'));
+  await early.users.changePerson({ id: 'returned', change: { active: true }, by: OKTA });
+  await early.kills.followLeavers();
+  t.strictSame(await early.killed(), []);
+
+  late.proxy.heal();
+  await late.sees(user('both').id);
+  const { entries } = await late.kills.list();
+  const listed = entries.map(({ id, causes }) => [id, causes?.map(({ type }) => type)]);
+  t.strictSame(Object.fromEntries(listed), {
+    'both@example.com': ['administrator', 'deactivation'],
+    'lifted@example.com': ['deactivation'],
+    'returned@example.com': undefined,
+  });
 });
 
 t.test('a new epoch alone is not reported as a loss', async (t) => {

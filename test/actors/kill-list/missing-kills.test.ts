@@ -6,10 +6,12 @@ import { LinkedKillList, targetKey } from '#actors/kill-list/views/state.js';
 /** The kills that a list of this size lacks, if its killed user has three more names. */
 function missingAt(size: number): string[] {
   const links = { hasLinks: true, namesOf: () => ['ann', 'ann.b', 'ann.c', 'ann.d'] };
-  const kill = { kind: 'user', id: 'ann', reason: 'A leak.', by: 'ops', atMs: 1 };
-  const kills = new Map([[targetKey(kill), kill]]);
-  const entries = { size, get: (key: string) => kills.get(key), values: () => kills.values() };
-  return missingKills(new LinkedKillList(links as never), entries, 2).map(({ id }) => id);
+  const state = new LinkedKillList(links as never);
+  for (let at = 0; at < size; at += 1) {
+    const target = at === 0 ? { kind: 'user', id: 'ann' } : { kind: 'agent', id: String(at) };
+    state.entries.set(targetKey(target), { ...target, reason: 'A leak.', by: 'ops', atMs: 1 });
+  }
+  return missingKills(state, 2).map(({ id }) => id);
 }
 
 t.test('kills follow a user’s other names only up to the list’s limit', async (t) => {

@@ -1,11 +1,12 @@
 /** Kills and limits do what was meant, in `halo` and in the console, on a real server. */
 
-import { appendFileSync } from 'node:fs';
+import { appendFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t, { type Test } from 'tap';
 import { runHalo } from '#apps/halo/program.js';
 import { hasChromium, startChromium } from '../../fixtures/http/chromium.js';
 import { ConsoleTab, consolePolicy } from '../../fixtures/http/console-tab.js';
+import { scimOf } from '../../fixtures/http/scim-client.js';
 import { requireInstalled } from '../../fixtures/installed.js';
 import { containing, matches } from '../../fixtures/match.js';
 import { eventually, HaloServer, newInstallation } from '../../fixtures/programs/halo-server.js';
@@ -22,7 +23,11 @@ appendFileSync(
     '  - {name: prompt, per: prompt, unit: microusd, limit: $1}\n',
 );
 const storage = ['--data-dir', join(installation.directory, 'data')];
-const server = await HaloServer.start(installation, storage, ['--dev', ...policy]);
+const SCIM_TOKEN = 'halo_scim_of-a-test-with-40-characters-0000';
+const scimFile = join(installation.directory, 'scim-token');
+writeFileSync(scimFile, `okta:${SCIM_TOKEN}`, { mode: 0o600 });
+const options = ['--dev', '--scim-token-file', scimFile, ...policy];
+const server = await HaloServer.start(installation, storage, options);
 t.teardown(() => server.stop());
 
 const access = ['--url', server.url, '--token-file', installation.tokenFile];
@@ -225,6 +230,28 @@ async function earlierKills(t: Test, tab: ConsoleTab): Promise<void> {
   await liftAll();
 }
 
+async function killCauses(t: Test, tab: ConsoleTab): Promise<void> {
+  const address = 'lou@example.com';
+  const scim = scimOf(server, SCIM_TOKEN);
+  const person = { userName: 'lou', emails: [{ value: address, primary: true }] };
+  const { id } = (await scim('POST', '/Users', person)).json;
+  await halo('kill', 'user', address, '--reason', 'Last day', '--expires-in', '2d', '--yes');
+  await scim('PUT', `/Users/${id}`, { ...person, active: false });
+  await tab.load('/kill-list');
+  for (const cause of ['Last day', 'deactivated by okta']) await tab.sees(cause, tab.row(address));
+  await tab.press('Lift', tab.row(address));
+  await tab.sees('The user stays killed, because SCIM', tab.dialog);
+  await tab.submit();
+  await tab.sees('reactivate the user at the identity provider', tab.dialog);
+  t.strictSame(await tab.accessibilityFindings(), []);
+  await tab.press('Done');
+  t.strictSame(await killed(), [address]);
+  await tab.page.getByText('Last day').waitFor({ state: 'detached' });
+  await tab.act('Lift', {}, tab.row(address));
+  t.strictSame(await killed(), [], 'the only cause can be lifted');
+  t.match((await halo('lift', 'user', 'lou')).err, /because they are deprovisioned/);
+}
+
 async function amountForms(t: Test, tab: ConsoleTab): Promise<void> {
   const { dialog } = tab;
   const limit = async (): Promise<number> =>
@@ -310,6 +337,7 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
     const tab = await ConsoleTab.signIn(chromium, server, 'olga', 'ops');
     await t.test('the kill form resolves names, and marks the rest', (t) => killForm(t, tab));
     await t.test('no dialog undoes a kill by accident', (t) => earlierKills(t, tab));
+    await t.test('a lift ends one cause, and shows what remains', (t) => killCauses(t, tab));
     await t.test('forms reject ambiguous amounts, and repeat others', (t) => amountForms(t, tab));
     await t.test('URLs take the name of a device', (t) => namesInUrls(t, tab));
     await t.test('a device’s name adds its records to a target’s', (t) => namesInAuditLog(t, tab));

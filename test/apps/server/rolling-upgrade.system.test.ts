@@ -30,6 +30,9 @@ async function upgrade(t: Test, server: string): Promise<void> {
     await traffic.served();
     traffic.step = name;
     await change();
+    for (const replica of site.replicas) {
+      for (const violations of site.invariants) t.strictSame(await violations(replica), [], name);
+    }
   };
   const checks = new Map<string, Check>();
 

@@ -64,12 +64,18 @@ export function freeAddresses(draft: CombinedDraft, person: KnownPerson, by: Par
     leavers.put({ ...leaver, isBlocked: false }, by);
   }
   const earlier = leavers.get(addressOf(person) ?? '');
+  if (earlier === undefined || earlier.scimId === person.id) return;
   const isRecreated =
-    earlier?.isBlocked === true &&
+    earlier.isBlocked &&
     scim.people.get(earlier.scimId) === undefined &&
     earlier.externalId === person.externalId &&
     (person.externalId !== null || earlier.user === person.name);
   if (isRecreated) leavers.put({ ...earlier, isBlocked: false }, by);
+  else if (scim.people.get(person.id)?.removedAtMs) {
+    // The record of another leaver with this address may have replaced this returning user's.
+    const { name: user, id: scimId, externalId } = person;
+    leavers.put({ address: earlier.address, user, scimId, externalId, isBlocked: false }, by);
+  }
 }
 
 /**

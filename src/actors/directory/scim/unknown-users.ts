@@ -3,7 +3,6 @@
  * when they leave, so the overview reports them.
  */
 
-import { isLeaverKill } from '../../kill-list/views/leaver-reason.js';
 import type { DirectoryView } from '../combined-draft.js';
 import { userIn } from '../views/state.js';
 
@@ -17,17 +16,16 @@ export function mayMissUsers({ users, scim }: DirectoryView): boolean {
  * provisioned one, because a deactivation covers both, and one that a deactivation has killed.
  */
 export function unknownUsers(
-  { users, bindings, kills }: DirectoryView,
+  { users, bindings, kills, leavers }: DirectoryView,
   names: readonly string[],
 ): string[] {
   const isManaged = (name: string): boolean => {
     const { active, isProvisioned } = userIn(users, name);
     return active && isProvisioned;
   };
-  const hasLeft = (name: string): boolean => {
-    const kill = kills.find('user', name);
-    return kill !== undefined && isLeaverKill(kill);
-  };
+  const hasLeft = (name: string): boolean =>
+    kills.find('user', name) !== undefined &&
+    bindings.namesOf(name).some((one) => leavers.byAddress.get(one)?.isBlocked);
   return names.filter(
     (user) =>
       userIn(users, user).active && !bindings.namesOf(user).some(isManaged) && !hasLeft(user),

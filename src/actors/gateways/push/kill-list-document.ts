@@ -5,7 +5,7 @@
  */
 import { httpProblems } from '#http/problems/problems.js';
 import { problemError } from '#runtime/problem.js';
-import { entryOnTheWire } from '../../kill-list/wire-entry.js';
+import { entryWithCauses } from '../../kill-list/wire-entry.js';
 import type { KillListFeed } from './kill-list-feed.js';
 
 declare module '#http/routes/route.js' {
@@ -41,7 +41,7 @@ export class KillListDocument {
     const { epoch, version } = position;
     const entityTag = `"${epoch}.${version}"`;
     if (this.cached?.entityTag !== entityTag) {
-      const entries = JSON.stringify(mirror.list().map(entryOnTheWire));
+      const entries = JSON.stringify(mirror.list().map(entryWithCauses));
       this.cached = { entityTag, entries: Buffer.from(`${entries}}`, 'utf8') };
     }
     const { entries } = this.cached;

@@ -211,6 +211,7 @@ function isSame(one: KillEntry, other: KillEntry): boolean {
     one.reason === other.reason &&
     one.by === other.by &&
     one.atMs === other.atMs &&
-    one.expiresAtMs === other.expiresAtMs
+    one.expiresAtMs === other.expiresAtMs &&
+    JSON.stringify(one.causes) === JSON.stringify(other.causes)
   );
 }

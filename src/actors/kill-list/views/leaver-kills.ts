@@ -14,7 +14,7 @@ export interface LeaverKill {
   readonly address: string;
   /** The leaver's `version` that was applied last. */
   readonly version: number;
-  /** An administrator's temporary kill, which applies again once the leaver's kill is lifted. */
+  /** The administrator's kill of this name, while the entry shows a deactivation instead. */
   readonly covered: KillEntry | null;
 }
 
@@ -22,6 +22,12 @@ export class LeaverKills {
   readonly applied = new Map<string, LeaverKill>();
   /** The changes that have yet to be applied, by address. */
   readonly pending = new Map<string, Leaver>();
+  /** The last change of each address, whether it is pending or applied. */
+  readonly latest = new Map<string, Leaver>();
+  /** The `covered` kills, by name. */
+  readonly covered = new Map<string, KillEntry>();
+  /** The addresses whose stored causes may lack an applied change; see `../leavers.ts`. */
+  readonly unreviewed = new Set<string>();
 
   apply(stored: StoredRecord): void {
     const { address } = stored.stream === LEAVERS_STREAM ? this.want(stored) : this.settle(stored);
@@ -32,6 +38,7 @@ export class LeaverKills {
   private want(stored: StoredRecord): Leaver {
     const leaver = readLeaver(stored);
     this.pending.set(leaver.address, leaver);
+    this.latest.set(leaver.address, leaver);
     return leaver;
   }
 
@@ -43,6 +50,9 @@ export class LeaverKills {
     const [address, version, covered] = fields as [string, number, KillEntry | null];
     const applied = { address, version, covered };
     this.applied.set(address, applied);
+    this.unreviewed.add(address);
+    if (covered === null) this.covered.delete(address);
+    else this.covered.set(address, covered);
     return applied;
   }
 }

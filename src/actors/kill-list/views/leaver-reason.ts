@@ -1,5 +1,4 @@
-/** The reason of the kill that a deactivation in SCIM causes, which also identifies such kills. */
-import type { KillEntry } from '../contract.js';
+/** The reason that a deactivation in SCIM gives for its kill. */
 
 const PREFIX = 'SCIM has deactivated the user with this address: ';
 /** The most characters of a name that fit into a reason. */
@@ -9,6 +8,7 @@ export function leaverReason(scimUser: string): string {
   return PREFIX + [...scimUser].slice(0, NAME_LENGTH_MAX).join('');
 }
 
-export function isLeaverKill({ kind, reason }: Pick<KillEntry, 'kind' | 'reason'>): boolean {
-  return kind === 'user' && reason.startsWith(PREFIX);
+/** Recognizes a deactivation in an entry that was stored without its causes, as 2.0 stores them. */
+export function hasLeaverReason(reason: string): boolean {
+  return reason.startsWith(PREFIX);
 }

@@ -17,6 +17,7 @@ import type { Append, StoredRecord } from '#storage/store.js';
 import { StoreError } from '#storage/store-error.js';
 import type { KillEntry, KillTarget } from '../contract.js';
 import { KillSlots } from '../slots.js';
+import { KILL_CAUSES_STREAM, readCauses, type StoredCauses } from './kill-causes.js';
 import { LeaverKills } from './leaver-kills.js';
 
 export const KILL_LIST_STREAM = 'kill-list';
@@ -75,6 +76,9 @@ export class KillListState {
 /** The kill-list actor's view: a kill of a user applies to every name of the identity. */
 export class LinkedKillList extends KillListState {
   readonly leavers = new LeaverKills();
+  readonly storedCauses = new Map<string, StoredCauses>();
+  readonly leaverKills = this.leavers.applied;
+  readonly latestLeavers = this.leavers.latest;
   /** The last lift in each slot, or of each target without one. Expirations do not count. */
   private readonly lifts = new Map<number | string, readonly [name: string, atMs: number]>();
 
@@ -83,6 +87,11 @@ export class LinkedKillList extends KillListState {
   }
 
   apply(stored: StoredRecord): void {
+    if (stored.stream === KILL_CAUSES_STREAM) {
+      const causes = readCauses(stored);
+      this.storedCauses.set(causes.user, causes);
+      return;
+    }
     if (stored.stream !== KILL_LIST_STREAM) {
       this.leavers.apply(stored);
       return;
@@ -107,10 +116,6 @@ export class LinkedKillList extends KillListState {
 
 export function isKillActive(entry: KillEntry, storeTimeMs: number): boolean {
   return entry.expiresAtMs === undefined || storeTimeMs < entry.expiresAtMs;
-}
-
-export function endOf({ expiresAtMs }: Pick<KillEntry, 'expiresAtMs'>): number {
-  return expiresAtMs ?? Number.POSITIVE_INFINITY;
 }
 
 /** Returns a target's key in maps. It is unambiguous, because a kind contains no slash. */

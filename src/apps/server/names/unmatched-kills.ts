@@ -14,7 +14,6 @@ import { devices } from '#actors/devices/contract.js';
 import { directory } from '#actors/directory/contract.js';
 import { type KillTarget, killList } from '#actors/kill-list/contract.js';
 import { intendedKind, patternMistake } from '#actors/kill-list/kinds.js';
-import { isLeaverKill } from '#actors/kill-list/views/leaver-reason.js';
 import { releases, type TrialKind } from '#actors/releases/contract.js';
 import { sessions } from '#actors/sessions/contract.js';
 import type { RouteContext } from '#http/routes/route.js';
@@ -48,7 +47,7 @@ export async function findUnmatchedKills(
 ): Promise<UnmatchedKill[]> {
   const holders = new Set(adminTokens().map(({ holder }) => holder));
   const entries = (await ask(killList).list()).entries
-    .filter((entry) => !isLeaverKill(entry))
+    .filter(({ causes = [] }) => !causes.some(({ type }) => type === 'deactivation'))
     .filter(({ kind, id }) => kind !== 'user' || !holders.has(id))
     .filter(({ kind, id }) => only === undefined || (kind === only.kind && id === only.id))
     .sort((one, other) => other.atMs - one.atMs);

@@ -160,6 +160,28 @@ onEachBackend('an administrator’s lift lasts until the next leave', WANTED, as
   t.strictSame(await killed(two), { [ADDRESS]: 'okta' });
 });
 
+onEachBackend('a new name gets each cause of the kill', WANTED, async (one, two, t) => {
+  await setActive(one, await hire(one), false);
+  await one.ask(killList).kill({ ...TARGET, ...ROOT });
+  const { id } = await provision(one, ADDRESS, 'claimant');
+  await patch(one, id, { userName: 'renamed' });
+  await two.ask(killList).followRenames();
+  const lifted = await one.ask(killList).lift({ ...TARGET, id: 'renamed', ...ROOT });
+  matches(t, lifted, { lifted: true, remaining: [{ type: 'deactivation' }] });
+  t.strictSame(await killed(two), { [ADDRESS]: 'okta', renamed: 'okta' });
+});
+
+onEachBackend('each user with one address is a cause', WANTED, async (one, two, t) => {
+  const first = await hire(one);
+  await setActive(one, first, false);
+  const second = await hire(one);
+  await setActive(one, second, false);
+  await setActive(two, second, true);
+  t.strictSame(await killed(one), { [ADDRESS]: 'okta' }, 'the first user is still deactivated');
+  await setActive(two, first, true);
+  t.strictSame(await killed(one), {});
+});
+
 onEachBackend('an administrator’s reinstatement lifts the kill', WANTED, async (one, two, t) => {
   await setActive(one, await hire(one, ADDRESS, { userName: 'bsmith@corp' }), false);
   await two.ask(directory).reinstate({ user: 'bsmith@corp', ...ROOT });

@@ -1,14 +1,15 @@
 /** The dialogs that add a kill, which blocks a target on every gateway, and that lift one. */
 
+import { causeToLift } from '#actors/kill-list/cause-text.js';
 import type { ResponseOf } from '#client/api/operations.js';
 import { api } from '../../api/client.js';
-import type { ListVersion } from '../../api/types.js';
 import { type Action, type Field, REASON, type Values } from '../../components/action.js';
 import { sentenceCase } from '../../text/format.js';
 import { resolveDevice } from '../devices/names.js';
 import { Acknowledgments } from './acknowledgments.js';
+import { type Lifted, LiftHeadline, liftEffect } from './causes.js';
 import { EarlierKillNotice } from './earlier-kill.js';
-import { KillPreview, SUGGESTIONS, type Target } from './preview.js';
+import { type KillList, KillPreview, SUGGESTIONS, type Target } from './preview.js';
 import { KillHeadline } from './unmatched.js';
 
 const KINDS = [
@@ -116,24 +117,25 @@ export function killOfUnknownKind(id: string): Action<Killed> {
   };
 }
 
-type Lifted = ResponseOf<'DELETE /api/v1/kill-list/{kind}/{id}'>;
-
 /**
- * Returns the action that lifts a kill. `seen` is the version of the list that the user saw, and
- * the lift fails if the target has been killed again since.
+ * Returns the action that lifts a kill. `seen` is the list that the user saw, and the lift fails if
+ * the target's kill has changed since.
  */
-export function lift({ kind, id }: Target, seen: ListVersion, name = id): Action<Lifted> {
+export function lift({ kind, id }: Target, seen: KillList, name = id): Action<Lifted> {
+  const entry = seen.entries.find((one) => one.kind === kind && one.id === id);
+  const cause = causeToLift(entry);
   return {
     title: 'Lift this kill',
     verb: 'Lift',
     target: [name, kindLabel(kind)],
-    effect: 'Gateways allow its requests again as soon as they receive the change.',
+    effect: liftEffect(entry),
     request: () =>
       api('DELETE /api/v1/kill-list/{kind}/{id}', {
         path: { kind, id },
-        query: { seen: `${seen.epoch}.${seen.version}` },
+        query: { cause, seen: `${seen.epoch}.${seen.version}` },
       }),
-    done: `Lifted the kill of ${kind} ${name}`,
+    done: `Lifted ${cause ? 'one cause of ' : ''}the kill of ${kind} ${name}`,
+    headline: (lifted, message) => <LiftHeadline lifted={lifted} message={message} />,
     result: (lifted) => <Acknowledgments of={lifted} />,
   };
 }

@@ -2,6 +2,7 @@
 
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
+import { administratorsKill, isDeactivated } from '#actors/kill-list/cause-text.js';
 import { endsLater, type KillOutcome } from '#actors/kill-list/earlier-kill.js';
 import type { KillEntry, ListVersion } from '../../api/types.js';
 import { nowMs } from '../../clock.js';
@@ -33,13 +34,22 @@ export function AlreadyKilled({ entry, list, seconds }: AlreadyKilledProps): VNo
   // The list reloads while the dialog is open, but a choice covers only the kill that it was for.
   const [seen] = useState(`${list.epoch}.${list.version}`);
   const expiresAt = seconds ? new Date(nowMs() + seconds * 1000).toISOString() : undefined;
-  const isLonger = endsLater(entry, { expiresAt });
+  const kill = administratorsKill(entry);
+  if (kill === undefined) {
+    return (
+      <Notice tone="info" title="Already killed, because SCIM has deactivated the user">
+        Your kill is a separate cause, which a reactivation does not end.
+      </Notice>
+    );
+  }
+  const isLonger = endsLater(kill, { expiresAt });
   return (
-    <Notice tone={isLonger ? 'warning' : 'info'} title={`Already killed by ${entry.by}`}>
-      <p>Reason: {entry.reason}</p>
+    <Notice tone={isLonger ? 'warning' : 'info'} title={`Already killed by ${kill.by}`}>
+      <p>Reason: {kill.reason}</p>
       <p>
-        <End expiresAt={entry.expiresAt} /> {isLonger && 'It stays unless you shorten it.'}
+        <End expiresAt={kill.expiresAt} /> {isLonger && 'It stays unless you shorten it.'}
       </p>
+      {isDeactivated(entry.causes) && <p>SCIM has also deactivated the user.</p>}
       {isLonger && (
         <div class="choices single">
           <label>
@@ -57,7 +67,8 @@ interface ResultProps {
 
 /** Reports in the dialog's result whether the earlier kill was kept, shortened or extended. */
 export function EarlierKillNotice({ killed }: ResultProps): VNode | null {
-  const { entry, outcome, replaced } = killed;
+  const { outcome, replaced } = killed;
+  const entry = administratorsKill(killed.entry) ?? killed.entry;
   const earlier = outcome === 'kept' ? entry : replaced;
   if (earlier === undefined) return null;
   const change = endsLater(earlier, entry) ? 'was shortened' : 'was extended';

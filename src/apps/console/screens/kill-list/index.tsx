@@ -2,6 +2,7 @@
 
 import type { VNode } from 'preact';
 import { useLocation } from 'preact-iso/router';
+import { causesIn } from '#actors/kill-list/cause-text.js';
 import { api, get } from '../../api/client.js';
 import { mapped, useResource } from '../../api/resource.js';
 import type { KillEntry } from '../../api/types.js';
@@ -19,6 +20,7 @@ import { useDevice } from '../devices/names.js';
 import { LazyLimits } from '../limits/lazy-limits.js';
 import { Acknowledgments } from './acknowledgments.js';
 import { KIND_CHOICES, kill, kindLabel } from './actions.js';
+import { Causes } from './causes.js';
 import { hrefOf } from './feature.js';
 import { EFFECTS, type KillList, type Target, useKillEntry } from './preview.js';
 import { KillToggle, LiftButton } from './toggle.js';
@@ -38,15 +40,7 @@ function TargetName({ entry: { kind, id } }: { readonly entry: KillEntry }): VNo
 
 const COLUMNS: readonly Column<KillEntry>[] = [
   ['Target', (entry) => <TargetName entry={entry} />],
-  [
-    'Reason',
-    ({ reason, by }) => (
-      <>
-        {reason}
-        <div class="muted small">by {by}</div>
-      </>
-    ),
-  ],
+  ['Reason', (entry) => <Causes of={causesIn(entry)} />],
   ['Killed', ({ at }) => <Time at={at} />],
   ['Expires', ({ expiresAt }) => <Time at={expiresAt} absent="When lifted" />],
   ['Actions', ({ kind, id }) => <LiftButton kind={kind} id={id} />, 'actions'],
@@ -91,7 +85,11 @@ export function KillListScreen(): VNode {
           }}
           search={{
             placeholder: 'Target or reason',
-            textsOf: ({ id, reason, by }) => [deviceName(id), id, reason, by],
+            textsOf: (entry) => [
+              deviceName(entry.id),
+              entry.id,
+              ...causesIn(entry).flatMap(({ reason, by }) => [reason, by]),
+            ],
           }}
           filters={
             <SelectFilter name="kind" label="Kind" choices={[['', 'Any'], ...KIND_CHOICES]} />
@@ -155,8 +153,9 @@ function OneTarget({ kind, id }: Target): VNode {
                   <UnmatchedNotice kind={kind} id={id} />
                   <Facts
                     of={{
-                      Reason: entry.reason,
-                      'Killed by': entry.by,
+                      ...(entry.causes
+                        ? { Causes: <Causes of={entry.causes} /> }
+                        : { Reason: entry.reason, 'Killed by': entry.by }),
                       Killed: <Time at={entry.at} />,
                       Expires: <Time at={entry.expiresAt} absent="When lifted" />,
                     }}
