@@ -97,7 +97,8 @@ forbid (principal, action, resource == Model::"claude-next");`,
     'budgets.yaml:2 unknown model gpt-*',
     'more.cedar:1 unknown agent Codex; did you mean codex?',
     'more.cedar:2 teams.yaml or halos.yaml does not declare Team::"Engineering", so no entity is ' +
-      'in it or has it: declare it, or correct the rule; did you mean engineering?',
+      'in it or has it: to rename the team, change its name in this rule too; to remove it, take ' +
+      'it out of the rule; did you mean engineering?',
     'more.cedar:2 unknown model claude-opsu-4-1; did you mean claude-opus-4-1?',
     'roles.yaml:1 unknown group interns',
     'teams.yaml:3 unknown group contractors; did you mean Contractors?',

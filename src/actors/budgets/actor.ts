@@ -48,6 +48,9 @@ import { FIRST_PERIODS, FirstPeriods } from './first-periods.js';
 import { holderRows, holdKey, itemsOf } from './hold-rows.js';
 import { holdWithDecision, makeHolds, releaseHold } from './holds.js';
 import { KeyStanding } from './key-standing.js';
+import { Leftovers } from './leftovers.js';
+import { overridesOf } from './override-scan.js';
+import { PastBudgets, type PolicyHistory } from './past-budgets.js';
 import { budgetProblems } from './problems.js';
 import { BudgetReader } from './reading.js';
 import { budgetsFile } from './settings.js';
@@ -97,7 +100,10 @@ const WRITES: Writes<typeof budgets, Draft, KnownBudgets> = {
   adjust: { rows: subjectRow, decide: withWriter(adjustUse) },
 };
 
-export function budgetsActor(environment: SettingsEnvironment): ActorDefinition {
+export function budgetsActor(
+  environment: SettingsEnvironment,
+  history: PolicyHistory,
+): ActorDefinition {
   const { store, settings } = environment;
   let standing = new KeyStanding();
   let raises: Followed<GrantedRaises> = EMPTY_VIEWS.use(raisesView);
@@ -111,6 +117,7 @@ export function budgetsActor(environment: SettingsEnvironment): ActorDefinition 
     },
     firstPeriods,
   );
+  const leftovers = new Leftovers(store, settings, teamBudgets, new PastBudgets(store, history));
   const known = (): KnownBudgets => {
     if (settings.isAwaited) throw problemError(budgetProblems.budgets_awaited);
     return teamBudgets.known;
@@ -147,6 +154,14 @@ export function budgetsActor(environment: SettingsEnvironment): ActorDefinition 
           findSubjects: (_, request, { storeTimeMs }) => reader.findSubjects(request, storeTimeMs),
           summaries: (_, _none, { storeTimeMs }) => reader.summaries(storeTimeMs),
           outdatedLimits: (_, _none, { storeTimeMs }) => reader.outdatedLimits(storeTimeMs),
+          overrides: async (_, { except }, { storeTimeMs }) => {
+            const scanned = [...known().values()].filter(({ name }) => !except.includes(name));
+            const found = await Array.fromAsync(scanned, (one) =>
+              overridesOf(store, one, storeTimeMs),
+            );
+            return found.flat();
+          },
+          leftoverOverrides: (_, _none, { storeTimeMs }) => leftovers.of(known(), storeTimeMs),
           countRaises: (_, name, { storeTimeMs }) =>
             [...raises.bySlot.values()].filter(
               ({ budget, untilMs }) => budget === name && untilMs > storeTimeMs,

@@ -139,7 +139,7 @@ export const budgetAuditEvents = {
       budget: BUDGET,
       subject: SUBJECT,
       label: LABEL,
-      limit: 'the budget’s default limit, or an API key’s own',
+      limit: 'the budget’s default limit, or an API key’s own; null if the budget is gone',
       removed: 'the removed override: `limit`, `until`',
     },
     sentence: '{by} removed the limit override of {subject} in {budget}',

@@ -13,7 +13,7 @@ import { actor, read, write } from '#runtime/actors/contract.js';
 import type { EvidenceEvent } from '#storage/evidence-store.js';
 import type { ByAdmin } from '#storage/writes/idempotency.js';
 import type { UnconvertedAmount } from './amount-periods.js';
-import type { effectiveLimits } from './limit-schemas.js';
+import type { effectiveLimits, storedOverride } from './limit-schemas.js';
 import type { LimitOverride, OutdatedLimit } from './overrides.js';
 import type {
   addedRaise,
@@ -233,6 +233,8 @@ export interface LimitWriter {
   removeLimit(request: AdminBudgetChange): Promise<SubjectInfo>;
 }
 
+export type StoredOverride = Info<typeof storedOverride>;
+
 export type EffectiveLimits = Info<typeof effectiveLimits>;
 
 /**
@@ -357,6 +359,13 @@ export const budgets = actor(
       void,
       readonly { readonly budget: string; readonly names: readonly string[] }[]
     >(),
+    /**
+     * The overrides that matter if teams and budgets lose their names: see `override-scan.ts`. It
+     * skips the budgets in `except`.
+     */
+    overrides: read<{ readonly except: readonly string[] }, readonly StoredOverride[]>(),
+    /** The restricting overrides whose team or budget the active policy does not have. */
+    leftoverOverrides: read<void, readonly StoredOverride[]>(),
     /** How many granted raises of this budget have not ended. */
     countRaises: read<string, number>(),
     /** The amounts of `budgets.yaml` that a recent change of period left as they were. */

@@ -69,6 +69,11 @@ export class KeySubjects {
     return this.keys.find(id)?.limits?.period;
   }
 
+  /** Whether the key's record has the limits that apply in this budget. */
+  carriesLimits(id: string): boolean {
+    return this.limitsOf(id) !== undefined;
+  }
+
   /** Returns the limit with which the key was created, if it has one. */
   ownLimitOf(id: string): StoredLimit | undefined {
     return this.limitsOf(id)?.own;

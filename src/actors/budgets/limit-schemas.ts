@@ -1,6 +1,6 @@
 /** The schemas of a caller's effective limits, for HTTP and for messages between threads. */
 import { array, optional } from 'superstruct';
-import { count, fields, name, opaque, time, word } from '#http/schema/schema.js';
+import { count, fields, name, opaque, time, word, yesOrNo } from '#http/schema/schema.js';
 import { budget, explainedSubject, outdatedLimit } from './schemas.js';
 
 const { unit, period, per, models, alertAt } = budget.schema;
@@ -38,4 +38,15 @@ export const effectiveLimits = fields({
     }),
   ),
   denial: optional(opaque(1_024, 'Why every paid model call of this caller is denied.')),
+});
+
+/** One unexpired override, which may be hidden by a temporary one. */
+export const storedOverride = fields({
+  budget: budget.schema.name,
+  subject: explainedSubject.schema.subject,
+  limit: count('In `unit`.'),
+  unit: name('The budget’s unit.'),
+  until: optional(time('When it ends.')),
+  restricts: yesOrNo('Whether it is 0, or lower than the limit that the subject has without it.'),
+  mayBeTeam: yesOrNo('Whether the budget can count by team.'),
 });

@@ -102,6 +102,16 @@ export class UsageRow implements CountedRow {
     return this.counts.length === 0 && this.overrides.length === 0;
   }
 
+  /** The first override, for a budget that no longer has a definition. */
+  get storedOverride(): StoredLimit | undefined {
+    return this.overrides[0];
+  }
+
+  clearOverrides(): void {
+    this.overrides = [];
+    this.changed = true;
+  }
+
   ownLimit(budget: Budget): LimitOverride | undefined {
     const all = this.overridesIn(budget);
     return all.length === 0 ? undefined : activeOverride(all, budget);

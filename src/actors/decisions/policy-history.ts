@@ -96,6 +96,12 @@ export async function packedPolicy(store: Store, digest: string): Promise<string
   return document?.body;
 }
 
+/** The digests of the stored policies. The one that a replica accepted last comes first. */
+export async function acceptedDigests(store: Pick<Store, 'documents'>): Promise<string[]> {
+  const [document] = await store.documents([POLICY_INDEX]);
+  return fromJson<ArchivedPolicy[]>(document?.body ?? '[]').map(({ digest }) => digest);
+}
+
 /**
  * Returns the digest of the policy that `digest` replaced. Undefined unless `digest` is the newest,
  * and also if it has been accepted again since, as happens when a replica restarts.

@@ -5,12 +5,14 @@ import { join, resolve } from 'node:path';
 import { SETTINGS_NAMES } from '#apps/server/modules.js';
 import { checkFiles } from '#apps/server/policy/check-files.js';
 import { readPolicyDirectory } from '#apps/server/policy/policy-directory.js';
+import { withoutReported } from '#apps/server/policy/vanished-names.js';
 import type { ServedModels } from '#client/admissions/model-lists.js';
 import type { Api } from '#command-line/api/api.js';
 import { findSetupDirectory } from '#command-line/api/local-server.js';
 import type { CommandOutput } from '#command-line/program/command.js';
 import type { ObservedNames } from '#policy/names/name-check.js';
 import { openPolicy, type Policy } from '#policy/policy.js';
+import type { ReadyPolicy } from '#policy/validation/check-policy.js';
 import type { PolicyIssue } from '#policy/validation/issue.js';
 import { CodedError } from '#runtime/failure.js';
 import { counted } from '#runtime/text/plural.js';
@@ -18,11 +20,13 @@ import { asChecked } from '#runtime/yaml/issue.js';
 import { modelListIssues } from './policy-gateway.js';
 import { issueLine } from './policy-issues.js';
 import { withNameIssues } from './policy-names.js';
+import { vanishedNameIssues } from './policy-vanished.js';
 import { unchargedBudgetIssues } from './uncharged-budgets.js';
 
 export interface PolicyCheck {
   /** Undefined if a server would not load it. One with mistakes loads, but fails the check. */
   readonly policy: Policy | undefined;
+  readonly ready: ReadyPolicy | undefined;
   readonly digest: string;
   readonly issues: readonly PolicyIssue[];
   readonly observed: ObservedNames | undefined;
@@ -31,7 +35,7 @@ export interface PolicyCheck {
 
 /**
  * Checks the active policy, without the files on trial. With a server, `observe` and `fetchServed`
- * supply the names and models for additional warnings.
+ * supply the names and models for additional warnings, and `openApi` its overrides.
  */
 export async function checkPolicy(
   directory: string,
@@ -42,18 +46,18 @@ export async function checkPolicy(
   const files = await readPolicyDirectory(directory).catch((error: Error) => {
     throw new CodedError('policy_unreadable', error.message + nearbySetupAdvice(directory));
   });
-  const { policy, digest, issues: found } = openPolicy(checkFiles(files));
+  const checked = checkFiles(files);
+  const { ready } = checked;
+  const { policy, digest, issues: found } = openPolicy(checked);
   const observed = policy && (await observe());
+  const api = observed && (await openApi());
+  const vanished = ready && api ? await vanishedNameIssues(ready, api) : [];
   const all = policy
     ? [
+        ...withoutReported(vanished, found),
         ...withNameIssues(found, policy.names, observed),
         ...modelListIssues(policy, files, observed ? await fetchServed() : []),
-        ...(await unchargedBudgetIssues(
-          policy,
-          files,
-          resolve(directory),
-          observed && (await openApi()),
-        )),
+        ...(await unchargedBudgetIssues(policy, files, resolve(directory), api)),
       ]
     : found;
   const issues = all.map(asChecked);
@@ -70,7 +74,7 @@ export async function checkPolicy(
     text: [...lines, verdict, ''].join('\n'),
     hasFailed: !accepted,
   };
-  return { policy, digest, issues, observed, output };
+  return { policy, ready, digest, issues, observed, output };
 }
 
 /** Suggests the nearby setup's directory of that name, for a path that is relative to the setup. */

@@ -22,10 +22,12 @@ import {
 } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { SETTINGS_NAMES } from '#apps/server/modules.js';
+import { checkFiles } from '#apps/server/policy/check-files.js';
 import {
   FILES_MAX,
   isInIgnoredFolder,
   POLICY_BYTES_MAX,
+  readPolicyDirectory,
   readTrials,
   TRIALS_MAX,
 } from '#apps/server/policy/policy-directory.js';
@@ -35,6 +37,7 @@ import {
   readOrigin,
   VERSION_PREFIX,
 } from '#apps/server/policy/policy-origin.js';
+import { ruleIssues, teamNamesOf } from '#apps/server/policy/vanished-names.js';
 import { replacePrivateFile } from '#command-line/files/private-file.js';
 import type { CommandOutput } from '#command-line/program/command.js';
 import { printable } from '#command-line/program/console.js';
@@ -116,8 +119,12 @@ async function deploy(
   }
   const omitted = await writeTrials(version, git, all);
   const checked = await checkPolicy(version);
-  const { policy, digest, output } = checked;
-  if (policy === undefined) throw new Error(output.text);
+  const { policy, ready, digest, output } = checked;
+  if (policy === undefined || ready === undefined) throw new Error(output.text);
+  // A running server would reject this too, but a server that restarts loads what is deployed.
+  const deployed = await readPolicyDirectory(join(directory, LINK)).catch(() => []);
+  const vanished = ruleIssues(() => teamNamesOf(checkFiles(deployed).ready), ready);
+  if (vanished.length > 0) throw new Error(vanished.map(issueLine).join('\n'));
   const tests = join(version, TESTS);
   const tested = existsSync(tests)
     ? await testActive(policy, tests, await readTrials(version))

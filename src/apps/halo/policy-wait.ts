@@ -46,8 +46,8 @@ interface Obstacle {
   readonly reason: string;
   /** The errors of the newest version that the replica has seen. */
   readonly errors: readonly string[];
-  /** Only with `other-version` or `outage` can waiting help. */
-  readonly kind: 'rejected' | 'other-version' | 'outage';
+  /** Waiting can help with all kinds but `rejected`. */
+  readonly kind: 'rejected' | 'pending' | 'other-version' | 'outage';
 }
 
 export interface PolicyWait {
@@ -86,8 +86,11 @@ async function findObstacle(api: Api, digest: string): Promise<Obstacle | undefi
     const facts = actors.find(({ name }) => name === decisions.name) ?? {};
     const { rejectedDigest, issues = [] } = readAs(policyFacts, facts);
     const errors = issues.filter(isError).map(issueLine);
-    if (rejectedDigest === digest)
-      return { kind: 'rejected', reason: 'the server rejected it', errors };
+    if (rejectedDigest === digest) {
+      // The server evaluates such a rejection again, and the check found its cause to be gone.
+      const isPending = issues.some(({ code }) => code === 'name_vanished');
+      return { kind: isPending ? 'pending' : 'rejected', reason: 'the server rejected it', errors };
+    }
     return { kind: 'other-version', reason: `the server ${usage(policy.digest)}`, errors };
   }
   const { items } = readAs(replicaList, await api.call('GET /api/v1/replicas'));

@@ -13,7 +13,7 @@ import { callsActor } from '#actors/calls/actor.js';
 import { catalogActor } from '#actors/catalog/actor.js';
 import { connectionsActor } from '#actors/connections/actor.js';
 import { decisionsActor } from '#actors/decisions/actor.js';
-import { packedPolicy, replacedPolicy } from '#actors/decisions/policy-history.js';
+import { acceptedDigests, packedPolicy, replacedPolicy } from '#actors/decisions/policy-history.js';
 import { devicesActor } from '#actors/devices/actor.js';
 import { directoryActor } from '#actors/directory/actor.js';
 import { editsActor } from '#actors/edits/actor.js';
@@ -31,7 +31,7 @@ import { sessionsActor } from '#actors/sessions/actor.js';
 import { rolesFile } from '#actors/sessions/settings.js';
 import { storedIdsActor } from '#actors/stored-ids/actor.js';
 import type { ActorDefinition } from '#runtime/actors/actor.js';
-import type { StorageEnvironment } from '#storage/writes/actor-parts.js';
+import type { SettingsEnvironment, StorageEnvironment } from '#storage/writes/actor-parts.js';
 import { type ActorName, knownActor } from './contracts.js';
 
 /** Each actor's constructor. Keyed by actor name, so that a missing actor is a compile error. */
@@ -48,7 +48,7 @@ const DEFINITIONS = {
   leader: leaderActor,
   'audit-export': auditExportActor,
   retention: retentionActor,
-  budgets: budgetsActor,
+  budgets: (given: SettingsEnvironment) => budgetsActor(given, { acceptedDigests, packedPolicy }),
   agents: agentsActor,
   releases: (given: ReleasesEnvironment) =>
     releasesActor({ ...given, verdictFor: (id, trial) => profileVerdict(given, id, trial) }),

@@ -26,7 +26,8 @@ import { isActorWrite } from './contracts.js';
 import { followNotifications } from './database-notifications.js';
 import { PolicyFiles } from './edits/policy-files.js';
 import type { ActorSettings } from './module-options.js';
-import { PolicyWatch, policyPool } from './policy/policy-watch.js';
+import { changeGuard } from './policy/change-guard.js';
+import { PolicyWatch, policyPool, type RetainedPolicy } from './policy/policy-watch.js';
 import { SavedPolicy } from './policy/saved-policy.js';
 import { TrialRunner } from './policy/trial-runner.js';
 import { TrialWatch } from './policy/trial-watch.js';
@@ -61,26 +62,33 @@ export async function hostActors(define: DefineActor): Promise<void> {
   const evidence = threadEvidence(data.evidence, { clock, random });
   const store = await openStore(data.store, { clock, random, log }, evidence.store);
   const { recorder, chaining } = evidence;
+  // Reaches the actors of other threads. `ask` calls an actor of this thread directly.
+  const peers = new FrontActors(clock, isActorWrite);
+  const ask: Ask = actorClients((actor) =>
+    data.actors.includes(actor) ? host.localRef(actor) : peers.placed(actor),
+  );
+  const retainedPolicy: RetainedPolicy = {
+    last: retained as CheckedPolicy | undefined,
+    saved: data.savedPolicyFile
+      ? new SavedPolicy(data.savedPolicyFile, recorder, random)
+      : undefined,
+    // The main thread keeps the policy for a restart of this thread, and passes its settings to the
+    // other threads.
+    retain: (value) => {
+      events.postMessage({ type: 'retain', value });
+      const shared: SharedSettings = {
+        digest: value.digest,
+        files: value.ready?.settings ?? {},
+        timeZone: value.ready?.timeZone,
+      };
+      events.postMessage({ type: 'share', name: value.digest, value: shared });
+    },
+  };
+  const guard = changeGuard(ask, store);
   const policySource =
     data.policyDir === null
       ? undefined
-      : new PolicyWatch(data.policyDir, clock, policyPool(), log, {
-          last: retained as CheckedPolicy | undefined,
-          saved: data.savedPolicyFile
-            ? new SavedPolicy(data.savedPolicyFile, recorder, random)
-            : undefined,
-          // The main thread keeps the policy for a restart of this thread, and passes its settings
-          // to the other threads.
-          retain: (value) => {
-            events.postMessage({ type: 'retain', value });
-            const shared: SharedSettings = {
-              digest: value.digest,
-              files: value.ready?.settings ?? {},
-              timeZone: value.ready?.timeZone,
-            };
-            events.postMessage({ type: 'share', name: value.digest, value: shared });
-          },
-        });
+      : new PolicyWatch(data.policyDir, clock, policyPool(), log, retainedPolicy, guard);
   const settings = new AcceptedSettings(data.policyDir !== null);
   settings.onChange(() => evidence.maskFormats(settings.of(secretFormatsFile)));
   const outbound = openOutbound(data.outbound);
@@ -90,11 +98,6 @@ export async function hostActors(define: DefineActor): Promise<void> {
     log,
     onFenced: (fence) => events.postMessage({ type: 'fenced', fence }),
   });
-  // Reaches the actors of other threads. `ask` calls an actor of this thread directly.
-  const peers = new FrontActors(clock, isActorWrite);
-  const ask: Ask = actorClients((actor) =>
-    data.actors.includes(actor) ? host.localRef(actor) : peers.placed(actor),
-  );
   const trialWatch =
     data.policyDir === null ? undefined : new TrialWatch(data.policyDir, clock, policyPool(), log);
   const editablePolicy =

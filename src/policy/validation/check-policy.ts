@@ -42,6 +42,7 @@ import { type Teams, teamsFile } from '../files/teams-file.js';
 import { listedUsers } from '../names/listed-users.js';
 import { policyNames } from '../names/policy-names.js';
 import type { PolicyNames } from '../names/references.js';
+import { type CedarTeams, cedarTeams } from '../names/restricted-teams.js';
 import { isHostType } from '../request/egress.js';
 import { MODEL_ACTION } from '../request/gateway-actions.js';
 import {
@@ -89,6 +90,7 @@ export interface ReadyPolicy {
   readonly actAsUser: boolean;
   readonly settings: SettingsByFile;
   readonly names: PolicyNames;
+  readonly cedarTeams: CedarTeams;
   /** From `declaredTexts`. */
   readonly declared: ReadonlyMap<string, string>;
   /** `entityKey` of each entity that policies, `halos.yaml` or `teams.yaml` name. */
@@ -217,6 +219,7 @@ function readyPolicy(
       [listedUsersFile.name]: listedUsers(policies, entities, settingsFiles, settings),
     },
     names: policyNames(policies, entities, inSettings),
+    cedarTeams: cedarTeams(policies, entities),
     declared: declaredTexts(entities),
     mentioned: new Set([...named, ...mentioned.map(entityKey)]),
     models: permittedModels(policies),

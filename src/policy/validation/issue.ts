@@ -44,6 +44,8 @@ export const POLICY_ISSUE_CODES = [
   'never_matches',
   /** A name matches nothing that Halos knows. Only `halo policy check` reports it. */
   'name_unmatched',
+  /** A change removes a team or a budget that a restriction still names. */
+  'name_vanished',
   /** `context.agent` resembles its built-in type, but differs from it. */
   'agent_shape',
   /** The schema cannot express teams, or an agent that is in its user. */

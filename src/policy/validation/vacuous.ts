@@ -7,12 +7,16 @@ import type { PolicyJson, SchemaJson } from '@cedar-policy/cedar-wasm/nodejs';
 import { pathOf } from '../analysis/observations.js';
 import { inNamespace, type SchemaType, SchemaTypes } from '../analysis/schema-types.js';
 import { type EntityUid, entitiesIn, entityKey } from '../entity-uid.js';
+import { restrictedBy } from '../names/restricted-teams.js';
 import { serverTypeOf } from '../request/resource-groups.js';
 import { type SourcePolicy, warningAt } from './cedar-source.js';
 import { canNeverMatch } from './dead-rules.js';
 import type { PolicyIssue } from './issue.js';
 import { firstWarnings } from './issue.js';
 import { strictnessOf } from './overrides.js';
+
+export const TEAM_ADVICE =
+  'to rename the team, change its name in this rule too; to remove it, take it out of the rule';
 
 /**
  * Returns the warnings. `named` has the `entityKey` of each entity in `halos.yaml` and
@@ -43,8 +47,12 @@ export function vacuousIssues(
       const isTeam = key.includes('Team::');
       const file = isTeam ? 'teams.yaml or halos.yaml' : 'halos.yaml';
       const message = `${file} does not declare ${key}, so no entity is in it or has it`;
-      const isMistake = restricts && (isTeam || canNeverMatch(policy.json, never));
-      const advice = isMistake ? ': declare it, or correct the rule' : '';
+      const isMistake = isTeam
+        ? restricts || restrictedBy(policy.json).map(entityKey).includes(key)
+        : restricts && canNeverMatch(policy.json, never);
+      const advice = isMistake
+        ? `: ${isTeam ? TEAM_ADVICE : 'declare it, or correct the rule'}`
+        : '';
       issues.push(warningAt(policy, 'entity_unnamed', message + advice, isMistake));
     }
   }

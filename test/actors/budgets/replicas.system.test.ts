@@ -1,4 +1,6 @@
 /** Budgets of three server processes on one PostgreSQL. Each test has subjects of its own. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import t from 'tap';
 import { keepAlive } from '../../fixtures/keep-alive.js';
@@ -23,8 +25,11 @@ const BUDGETS = `budgets:
   - {name: ten, unit: requests, period: 1d, limit: 10}
 `;
 
-const policy = ['--policy-dir', t.testdir({ 'budgets.yaml': BUDGETS })];
-const { servers, cluster, database, stop } = await startHaloCluster(3, {}, policy);
+const RENAMED = '  - {name: renamed, unit: requests, period: 1d, limit: 10}';
+
+const policyDir = t.testdir({ 'budgets.yaml': BUDGETS + RENAMED });
+const policy = ['--policy-dir', policyDir];
+const { servers, cluster, database, add, stop } = await startHaloCluster(3, {}, policy);
 t.teardown(stop);
 const first = servers[0]!;
 const { token } = await first.createGateway('edge');
@@ -153,6 +158,25 @@ t.test('a gateway killed with an open hold stays charged', async (t) => {
   const records = [{ budget: 'ten', subject, amount: 4, at: expiresAt, hold: id }];
   t.strictSame(await postOk(2, 'usage', { batchId: id, records }), { applied: true, late: [id] });
   t.equal(await usedOf('ten', subject), 4);
+});
+
+t.test('replicas reject a restricted budget’s removal, until one starts with it', async (t) => {
+  const running = [...servers];
+  const untilAll = (what: string, path: string, isExpected: (text: string) => boolean) => {
+    const haveIt = async () =>
+      (await Promise.all(running.map((one) => one.admin('GET', path)))).every(
+        ({ status, text }) => status === 200 && isExpected(text),
+      );
+    return eventually(haveIt, WITHIN_MS, what);
+  };
+  await first.admin('PUT', '/api/v1/budgets/renamed/limits/sam', { limit: 0, reason: 'On leave.' });
+  writeFileSync(join(policyDir, 'budgets.yaml'), BUDGETS);
+  await untilAll('the rejection', '/v1/status', (text) => text.includes('name_vanished'));
+  t.equal((await postOk(2, 'budgets/renamed/check', { subject: 'sam' })).limit, 0);
+  const started = await add();
+  await untilAll('the new policy', '/api/v1/budgets', (text) => !text.includes('renamed'));
+  await untilAll('the problem', '/api/v1/overview', (text) => text.includes('override_orphaned'));
+  await started.stop();
 });
 
 t.test('usage stays exact across a database crash, and outages grant nothing', async (t) => {

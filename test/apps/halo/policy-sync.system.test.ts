@@ -55,6 +55,19 @@ if (requirePrograms(t, 'git')) {
     t.equal((await setup.admin('GET', '/budgets/spend')).budget.limit, 7e6);
   });
 
+  t.test('a commit that renames a restricted team is not deployed', async (t) => {
+    writeFileSync(
+      file('ban.cedar'),
+      'forbid (principal in Team::"red", action, resource is Tool);',
+    );
+    setup.edit('halos/policy/teams.yaml', (text) => `${text}  - {name: red, users: [eve]}\n`);
+    good = commit();
+    await sync();
+    setup.edit('halos/policy/teams.yaml', (text) => text.replace('name: red', 'name: blue'));
+    commit();
+    matches(t, await sync(), { exitCode: 1, out: /^ban.cedar:1:1: error: the team red is gone/ });
+  });
+
   t.test('a bad commit is reported, and the last good one stays', async (t) => {
     const link = readlinkSync(join(target, 'current'));
     const faults: [() => void, RegExp][] = [

@@ -137,10 +137,9 @@ export async function removeLimit(
 ): Promise<CommandOutput> {
   const unit = await unitOf(api, budget);
   const path = { name: budget, subject };
-  return subjectOutput(
-    await api.call('DELETE /api/v1/budgets/{name}/limits/{subject}', { path }),
-    unit,
-  );
+  const value = await api.call('DELETE /api/v1/budgets/{name}/limits/{subject}', { path });
+  // A budget that the policy no longer has gives the subject no limit to show.
+  return unit === undefined ? { value, text: 'Removed.\n' } : subjectOutput(value, unit);
 }
 
 /** Prints the applied adjustment, which may be smaller than the requested one. */

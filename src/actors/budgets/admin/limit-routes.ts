@@ -224,7 +224,7 @@ const setBudgetLimit = (writerOf: FindWriter) =>
 const removeBudgetLimit = (writerOf: FindWriter) =>
   defineRoute({
     operationId: 'removeBudgetLimit',
-    summary: 'Remove all limit overrides of a subject',
+    summary: 'Remove all limit overrides of a subject, even in a budget that is gone',
     method: 'DELETE',
     path: '/api/v1/budgets/{name}/limits/{subject}',
     callers: ['admin'],
@@ -236,7 +236,9 @@ const removeBudgetLimit = (writerOf: FindWriter) =>
     answers: [
       {
         status: 200,
-        description: 'The subject’s status under the default limit, or an API key’s own.',
+        description:
+          'The subject’s status under the default limit, or an API key’s own. All amounts are 0 ' +
+          'if the policy no longer has the budget.',
         body: explainedSubject,
       },
     ],

@@ -84,6 +84,10 @@ export function removeLimit(
   /** With `setUntilMs`: only the overrides above this amount end. */
   above?: number,
 ): SubjectInfo {
+  if (!writer.known.has(request.budget) && request.setUntilMs === undefined) {
+    const removed = removeLeftover(writer, request);
+    if (removed !== undefined) return removed;
+  }
   const { budget, subject } = resolveSubject(writer.known, request);
   const row = writer.row(budget.name, subject);
   const record = (removed: LimitOverride, next?: LimitOverride): void =>
@@ -114,6 +118,29 @@ export function removeLimit(
     row.setOverride(kept && { ...kept, atMs: writer.unit.nowMs }, budget);
   }
   return writer.use(budget, subject).info();
+}
+
+/**
+ * Removes a subject's overrides from a budget that the policy no longer has. Returns undefined if
+ * there are none.
+ */
+function removeLeftover(
+  writer: BudgetWriter,
+  request: Parameters<typeof removeLimit>[1],
+): SubjectInfo | undefined {
+  const { budget, subject, by } = request;
+  const row = writer.row(budget, subject);
+  const removed = row.storedOverride;
+  if (removed === undefined) return undefined;
+  // The override would apply again if the budget returned.
+  requireInOrder(writer.unit, request);
+  writer.unit.evidence.record({
+    kind: 'budget.limit-removed',
+    by,
+    data: { budget, subject, label: null, limit: null, removed: replacedLimit(removed) },
+  });
+  row.clearOverrides();
+  return { subject, limit: 0, used: 0, held: 0, resetAtMs: null, own: null, slots: [] };
 }
 
 /**

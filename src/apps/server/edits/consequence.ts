@@ -50,3 +50,9 @@ export function previewFields(
     all.filter((one) => typeof one !== 'string' && one.severity === severity).map(textOf);
   return { consequences: all.map(textOf), denials: of('denial'), warnings: of('warning') };
 }
+
+/** Capitalizes a message, unless it begins with the name of a file or a field, and ends it. */
+export function sentenceOf(message: string): string {
+  const text = message.replace(/^[a-z](?=[a-z]* )/, (first) => first.toUpperCase());
+  return /[.?]$/.test(text) ? text : `${text}.`;
+}

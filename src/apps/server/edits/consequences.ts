@@ -19,9 +19,17 @@ import { mayActAs } from '#identity/roles.js';
 import type { SettingsFile } from '#policy/files/settings-file.js';
 import { teamsFile } from '#policy/files/teams-file.js';
 import type { Ask } from '#runtime/actors/contract.js';
+import { storedOverrideIssues } from '../policy/change-guard.js';
 import { budgetConsequences } from './budget-consequences.js';
 import { changeRows, changeSentences } from './change-table.js';
-import { type Consequence, listing, nameLists, previewFields, textOf } from './consequence.js';
+import {
+  type Consequence,
+  listing,
+  nameLists,
+  previewFields,
+  sentenceOf,
+  textOf,
+} from './consequence.js';
 import { hidingOverrides } from './hiding-overrides.js';
 import { knownUsers, naming } from './known-users.js';
 import { type LimitChange, limitChanges } from './limit-changes.js';
@@ -54,7 +62,22 @@ function versionsOf<Settings>(
 }
 
 /** Returns the errors that block the change, such as removing the last administrator. */
-export async function errorsOf(plan: EditPlan, ask: Ask): Promise<readonly string[]> {
+export async function errorsOf(plan: EditPlan, context: RouteContext): Promise<readonly string[]> {
+  return [...(await fileErrors(plan, context.ask)), ...(await endedOverrides(plan, context))];
+}
+
+/** The server would reject an edited policy that ends an override of the active one. */
+async function endedOverrides(plan: EditPlan, { ask, settings }: RouteContext): Promise<string[]> {
+  const { after } = plan.settings;
+  if (after === undefined) return [];
+  const active = {
+    [teamsFile.name]: settings.of(teamsFile),
+    [budgetsFile.name]: settings.of(budgetsFile),
+  };
+  return (await storedOverrideIssues(ask, active, after)).map(({ message }) => sentenceOf(message));
+}
+
+async function fileErrors(plan: EditPlan, ask: Ask): Promise<readonly string[]> {
   const { role, team } = plan.checked.change;
   if (team?.action === 'remove') return [...remainingLimits(plan, team.name), ...plan.errors];
   if (plan.errors.length > 0 || role?.role !== 'admin' || role.action !== 'remove')

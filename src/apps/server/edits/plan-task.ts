@@ -18,6 +18,8 @@ import { asChecked } from '#runtime/yaml/issue.js';
 import { SETTINGS_FILES } from '../modules.js';
 import { checkFiles } from '../policy/check-files.js';
 import { failingTests } from '../policy/policy-tests.js';
+import { ruleIssues, teamNamesOf, withoutReported } from '../policy/vanished-names.js';
+import { sentenceOf } from './consequence.js';
 
 export interface PlanInput {
   readonly path: string;
@@ -96,10 +98,12 @@ export async function planEdit({ path, files, change }: PlanInput): Promise<Plan
 
 /** All errors, and the mistakes and warnings that are new. An old mistake blocks no edit. */
 function issuesOf(
-  { issues }: CheckedPolicy,
+  { issues: found, ready }: CheckedPolicy,
   before: () => CheckedPolicy,
   edited: string,
 ): Findings {
+  const ofRules = ready === undefined ? [] : ruleIssues(() => teamNamesOf(before().ready), ready);
+  const issues = [...found, ...withoutReported(ofRules, found)];
   const isNew = ({ file, message }: PolicyIssue): boolean =>
     !before().issues.some((one) => one.file === file && one.message === message);
   const textOf = (issue: PolicyIssue): string => {
@@ -113,12 +117,6 @@ function issuesOf(
     errors: added.filter(({ severity }) => severity === 'error').map(textOf),
     notes: added.filter(({ severity }) => severity !== 'error').map(textOf),
   };
-}
-
-/** Capitalizes a message, unless it begins with the name of a file or a field, and ends it. */
-function sentenceOf(message: string): string {
-  const text = message.replace(/^[a-z](?=[a-z]* )/, (first) => first.toUpperCase());
-  return /[.?]$/.test(text) ? text : `${text}.`;
 }
 
 /** Reports the tests that the change would break. A test that already fails blocks nothing. */

@@ -24,11 +24,15 @@ import {
 } from '#actors/edits/schemas.js';
 import { rolesFile } from '#actors/sessions/settings.js';
 import { httpProblems } from '#http/problems/problems.js';
-import { asAdmin, defineRoute, requirePermanentAdmin } from '#http/routes/route.js';
+import {
+  asAdmin,
+  defineRoute,
+  type RouteContext,
+  requirePermanentAdmin,
+} from '#http/routes/route.js';
 import { fields, nameWithText, yesOrNo } from '#http/schema/schema.js';
 import { fieldProblem } from '#http/schema/validation.js';
 import { ROLES } from '#identity/roles.js';
-import type { Ask } from '#runtime/actors/contract.js';
 import { problemError } from '#runtime/problem.js';
 import { publicTable } from './change-table.js';
 import { effectsOf, errorsOf, limitChangesOf } from './consequences.js';
@@ -46,9 +50,9 @@ function requireOneKind(change: PolicyChange): void {
   }
 }
 
-async function planOf(change: PolicyChange, ask: Ask): Promise<EditPlan & EditMethod> {
-  const plan = await ask(edits).plan(change);
-  return { ...plan, errors: await errorsOf(plan, ask) };
+async function planOf(change: PolicyChange, context: RouteContext): Promise<EditPlan & EditMethod> {
+  const plan = await context.ask(edits).plan(change);
+  return { ...plan, errors: await errorsOf(plan, context) };
 }
 
 const previewEdit = defineRoute({
@@ -72,7 +76,7 @@ const previewEdit = defineRoute({
   handle: async ({ caller, body }, context) => {
     requirePermanentAdmin(caller);
     requireOneKind(body.change);
-    const plan = await planOf(body.change, context.ask);
+    const plan = await planOf(body.change, context);
     const { file, summary, before: digest } = plan.checked;
     const effects = await effectsOf(plan, context);
     const answer = { status: 200, info: { file, summary, digest, ...effects, ...plan } } as const;
@@ -114,7 +118,8 @@ const applyEdit = defineRoute({
     },
   ],
   problems: [...PLAN_PROBLEMS, editProblems.policy_edit_conflict, editProblems.policy_edit_manual],
-  handle: async (call, { ask, random }) => {
+  handle: async (call, context) => {
+    const { ask, random } = context;
     requirePermanentAdmin(call.caller);
     const { change, digest, reason, awaitHandEdit = false } = call.body;
     requireOneKind(change);
@@ -123,7 +128,7 @@ const applyEdit = defineRoute({
     const seed = admin.idempotency ? JSON.stringify(admin.idempotency) : random.bytes(16);
     const id = `edit_${hash('sha256', seed).slice(0, 24)}`;
     if (!(await ask(edits).exists(id))) {
-      const plan = await planOf(change, ask);
+      const plan = await planOf(change, context);
       const { checked, method } = applicable(plan, digest, awaitHandEdit);
       const { ending } = await hidingOverrides(plan, ask);
       const effects =

@@ -4,14 +4,17 @@
  */
 import { optional } from 'superstruct';
 import { agents } from '#actors/agents/contract.js';
+import { budgets } from '#actors/budgets/contract.js';
+import { budgetProblems } from '#actors/budgets/problems.js';
 import { unmatchedKills } from '#actors/kill-list/schemas.js';
 import { defineRoute } from '#http/routes/route.js';
 import { fields, name } from '#http/schema/schema.js';
+import { teamsFile } from '#policy/files/teams-file.js';
 import { type NameCheck, unknownNameText } from '#policy/names/name-check.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { storedName } from '#summaries/displayed-names.js';
 import { checkTarget, knownNames, serverTakenForTool } from './known-names.js';
-import { checkedName, nameKind, observedNames } from './schemas.js';
+import { checkedName, nameKind, observedNames, overriddenNames } from './schemas.js';
 import { findUnmatchedKills } from './unmatched-kills.js';
 
 const listNames = defineRoute({
@@ -90,6 +93,27 @@ const listUnmatchedKills = defineRoute({
   },
 });
 
+const listOverriddenNames = defineRoute({
+  operationId: 'listOverriddenNames',
+  summary: 'List the overrides that would end if a team or a budget lost its name',
+  method: 'GET',
+  path: '/api/v1/names/overrides',
+  callers: ['viewer'],
+  answers: [
+    {
+      status: 200,
+      description:
+        'The active teams, the restricting overrides, and all of budgets with `per: team`.',
+      body: overriddenNames,
+    },
+  ],
+  problems: [budgetProblems.budgets_awaited],
+  handle: async (_, { ask, settings }) => {
+    const overrides = await ask(budgets).overrides({ except: [] });
+    return { status: 200, info: { teams: settings.of(teamsFile).all, overrides } };
+  },
+});
+
 async function groupWarnings(ask: Ask, names: NameCheck, team: string): Promise<string[]> {
   const found = (await ask(agents).teams({})).find(({ name }) => name === team);
   return (found?.groups ?? []).flatMap((name) => {
@@ -100,4 +124,4 @@ async function groupWarnings(ask: Ask, names: NameCheck, team: string): Promise<
   });
 }
 
-export const nameRoutes = [listNames, checkName, listUnmatchedKills];
+export const nameRoutes = [listNames, checkName, listUnmatchedKills, listOverriddenNames];

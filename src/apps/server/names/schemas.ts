@@ -1,4 +1,5 @@
 import { array, optional, string } from 'superstruct';
+import { storedOverride } from '#actors/budgets/limit-schemas.js';
 import { fields, word } from '#http/schema/schema.js';
 import { NAME_KINDS } from '#policy/names/references.js';
 
@@ -17,4 +18,16 @@ export const checkedName = fields({
   ),
   suggestion: optional(string()),
   warnings: array(string()),
+});
+
+export const overriddenNames = fields({
+  teams: array(
+    fields({
+      name: string(),
+      users: array(string()),
+      groups: array(string()),
+      agents: array(string()),
+    }),
+  ),
+  overrides: array(storedOverride),
 });

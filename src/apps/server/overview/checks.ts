@@ -34,6 +34,7 @@ import { checkHooks } from './hooks-check.js';
 import { onHosts } from './host-list.js';
 import { checkKeys } from './keys-check.js';
 import { checkLeavers } from './leavers-check.js';
+import { checkLeftovers } from './leftovers-check.js';
 import { checkLimits } from './limits-check.js';
 import { checkNames } from './names-check.js';
 import { checkPolicyOrigin } from './policy-origin-check.js';
@@ -344,6 +345,7 @@ export const OVERVIEW_CHECKS: readonly OverviewCheck[] = [
   { name: 'spend outside teams', role: 'viewer', run: checkTeamless },
   { name: 'API keys', role: 'viewer', run: checkKeys },
   { name: 'limits', role: 'viewer', run: checkLimits },
+  { name: 'overrides', role: 'viewer', run: checkLeftovers },
   { name: 'deprovisioned users', role: 'viewer', run: checkLeavers },
   { name: 'users outside SCIM', role: 'viewer', run: checkScim },
   { name: 'connections', role: 'viewer', run: checkConnections },

@@ -83,6 +83,9 @@ export const PROBLEM_CODES = {
   name_unmatched:
     'A kill, a limit or a policy file has a [name that matches ' +
     'nothing](../guides/policies.md#names-that-match-nothing)',
+  override_orphaned:
+    'An override that restricts has no effect, because its [team or budget does not ' +
+    'exist](budgets.md#rename-or-remove-a-team-or-a-budget). Critical',
   policy_differs: 'Two replicas have had no policy in common for five minutes',
   policy_mistake:
     'The loaded policy has a [mistake](policy-facts.md#mistakes), ' +

@@ -7,10 +7,12 @@
 import type { PolicySource, WrittenPolicy } from '#actors/decisions/policy-source.js';
 import { newEngine, openPolicy, type Policy, type PolicyOutcome } from '#policy/policy.js';
 import { type CheckedPolicy, uncheckedPolicy } from '#policy/validation/check-policy.js';
+import type { PolicyIssue } from '#policy/validation/issue.js';
 import { type Log, silentLog } from '#runtime/log/log.js';
 import { programFile } from '#runtime/program-file.js';
 import { type CpuPool, openCpuPool } from '#runtime/threads/cpu-pool.js';
 import type { Clock } from '#runtime/time/clock.js';
+import type { ChangeGuard } from './change-guard.js';
 import { directoryDigest } from './directory-digest.js';
 import { type DirectoryFingerprint, fingerprintPolicyDirectory } from './policy-directory.js';
 import type { CheckDirectory } from './policy-tasks.js';
@@ -37,6 +39,13 @@ const STABLE_MS = 2_000;
 export const CHECK_MAX_MS = 60_000;
 /** If validation could not run, it is retried after this delay, or when a file changes. */
 export const CHECK_RETRY_MS = 60_000;
+
+/**
+ * A change that the guard rejected is evaluated again after this pause, because an override can be
+ * removed and another replica can accept the change. A slow evaluation lengthens the pause.
+ */
+const GUARD_RETRY_MS = 1_000;
+const GUARD_PAUSE_FACTOR = 10;
 
 /** Undefined if the files changed while they were read. An `Error` if it could not run. */
 type Validation = CheckedPolicy | Error | undefined;
@@ -65,6 +74,9 @@ export class PolicyWatch implements PolicySource {
   private evaluated: { readonly stamp: string; readonly untilMs: number } | undefined;
   /** Identifies the last reported outcome, so that it is not reported twice. */
   private reportedKey: string | undefined;
+  /** The last reported version, if the guard has not allowed it. `errors` is what it reported. */
+  private held: { checked: CheckedPolicy; errors: string; retryAtMs: number } | undefined;
+  private active: CheckedPolicy | undefined;
   /** Accepted, but not yet active. A newer one may be found while an older one is being audited. */
   private readonly candidates = new WeakMap<PolicyOutcome, CheckedPolicy>();
   private saving: Promise<void> = Promise.resolve();
@@ -82,10 +94,12 @@ export class PolicyWatch implements PolicySource {
     private readonly pool: CpuPool,
     private readonly log: Log = silentLog,
     private readonly retained = NOTHING_RETAINED,
+    private readonly guard: ChangeGuard = async () => [],
   ) {
     const { last } = retained;
     if (last === undefined) return;
     this.reportedKey = last.digest;
+    this.active = last;
     this.inherited = openPolicy(last, newEngine(), { clock, log }).policy;
   }
 
@@ -93,6 +107,7 @@ export class PolicyWatch implements PolicySource {
   noted(outcome: PolicyOutcome): void {
     const checked = this.candidates.get(outcome);
     if (checked === undefined) return;
+    this.active = checked;
     this.retained.retain(checked);
     this.saving = this.saving.then(() => this.retained.saved?.save(checked));
   }
@@ -145,7 +160,10 @@ export class PolicyWatch implements PolicySource {
     const hasJustChanged = this.stamp !== undefined && stamp !== this.stamp;
     if (stamp !== this.stamp) this.stampSinceMs = nowMs;
     this.stamp = stamp;
-    if (this.evaluated?.stamp === stamp && nowMs < this.evaluated.untilMs) return undefined;
+    if (this.evaluated?.stamp === stamp && nowMs < this.evaluated.untilMs) {
+      const { held } = this;
+      return held !== undefined && nowMs >= held.retryAtMs ? this.open(held.checked) : undefined;
+    }
     if (hasJustChanged || !this.isStable(fingerprint, nowMs)) {
       if (!(fingerprint instanceof Error)) this.validateEarly(input);
       return undefined;
@@ -214,22 +232,56 @@ export class PolicyWatch implements PolicySource {
     }
   }
 
-  /**
-   * Opens a policy, unless it was already reported. Yields to the event loop between steps, so that
-   * pending decisions are not delayed.
-   */
+  /** Opens a policy, unless it was already reported. */
   private async report(checked: CheckedPolicy): Promise<PolicyOutcome | undefined> {
     const { digest, issues } = checked;
     const reportedKey = digest === '' ? JSON.stringify(issues) : digest;
-    if (this.isClosed || reportedKey === this.reportedKey) return undefined;
+    if (reportedKey === this.reportedKey) return undefined;
     this.reportedKey = reportedKey;
+    this.held = undefined;
+    return this.open(checked);
+  }
+
+  /**
+   * Opens a policy if it is valid and the guard allows it. Returns a rejection by the guard only if
+   * its errors are new. Yields to the event loop between steps, so that pending decisions are not
+   * delayed.
+   */
+  private async open(checked: CheckedPolicy): Promise<PolicyOutcome | undefined> {
+    if (this.isClosed) return undefined;
     if (checked.ready === undefined) return openPolicy(checked);
+    const startMs = this.clock.monotonicMs();
+    const found = await this.guardErrors(checked);
+    if (found?.length !== 0) {
+      const endMs = this.clock.monotonicMs();
+      const pauseMs = found === undefined ? 0 : (endMs - startMs) * GUARD_PAUSE_FACTOR;
+      const reported = this.held?.errors ?? '';
+      const errors = found === undefined ? reported : JSON.stringify(found);
+      this.held = { checked, errors, retryAtMs: endMs + Math.max(GUARD_RETRY_MS, pauseMs) };
+      if (found === undefined || errors === reported) return undefined;
+      // The warnings are left out, because the overview would take them for the active policy's.
+      return { policy: undefined, digest: checked.digest, issues: found };
+    }
+    this.held = undefined;
     await this.yieldToEventLoop();
     const engine = newEngine();
     await this.yieldToEventLoop();
     const outcome = openPolicy(checked, engine, { clock: this.clock, log: this.log });
     if (outcome.policy !== undefined) this.candidates.set(outcome, checked);
     return outcome;
+  }
+
+  /** Undefined if the guard could not decide. A server without a policy accepts any valid one. */
+  private async guardErrors(checked: CheckedPolicy): Promise<PolicyIssue[] | undefined> {
+    try {
+      return this.active === undefined ? [] : await this.guard(this.active, checked);
+    } catch (error) {
+      if (this.held === undefined) {
+        const message = 'The new policy waits until its effect on overrides can be checked.';
+        this.log.warn({ error: String(error) }, message);
+      }
+      return undefined;
+    }
   }
 
   private yieldToEventLoop(): Promise<void> {

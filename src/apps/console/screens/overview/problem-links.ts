@@ -86,6 +86,7 @@ const LINKS: Readonly<Record<Problem['code'], LinkOf>> = {
   limit_needs_amount: budget,
   model_alias_ignored: models,
   name_unmatched: unmatchedName,
+  override_orphaned: (name, kind) => (name ? budget(name, kind) : budgets()),
   policy_differs: system,
   policy_mistake: policy,
   policy_rejected: system,
