@@ -188,6 +188,8 @@ t.test('many requests in a short iteration are all accepted', async (t) => {
 t.test('requests that can end an overload, and health checks, are not shed', async (t) => {
   const { front, clock } = await start(t);
   await exhaustAllowance(front, clock);
+  // The end of the overloaded iteration stays held, while a write can wait for its client's close.
+  clock.afterTurn = systemClock.afterTurn;
   const body = { reason: 'lost' };
   const revoked = await call(front.url, 'POST', `${DEVICE}/revoke`, { bearer: ADMIN_TOKEN, body });
   t.equal(revoked.status, 200, 'a revocation');

@@ -97,6 +97,31 @@ t.test('a version exempts a grant, but only on a route that checks one', async (
   t.strictSame(await rejectedAsLate(grants, { seen: 'epoch.7' }), idsOf(unchecked));
 });
 
+t.test('a stall in a handler stops a grant before its first write, but not after', async (t) => {
+  let aheadMs = 0;
+  const lift = ROUTES.find(({ operationId }) => operationId === 'lift')!;
+  const stalling: Route = {
+    ...lift,
+    handle: async (input, context) => {
+      if ((input.path as { id: string }).id === 'after') await lift.handle(input, context);
+      aheadMs += STALL_MS;
+      return lift.handle(input, context);
+    },
+  };
+  const clock = { ...systemClock, wallMs: () => systemClock.wallMs() + aheadMs };
+  for (const [id, status, writes] of [
+    ['before', 503, 0],
+    ['after', 200, 2],
+  ] as const) {
+    const front = await startFront({ clock, routes: [stalling] });
+    t.teardown(() => front.close());
+    const sent = { bearer: ADMIN_TOKEN };
+    const response = await call(front.url, 'DELETE', `/api/v1/kill-list/agent/${id}`, sent);
+    const lifts = front.kills.calls.filter(({ kind }) => kind === 'lift');
+    t.strictSame([response.status, lifts.length], [status, writes], id);
+  }
+});
+
 t.test('no write of SCIM is exempt', async (t) => {
   t.strictSame(idsOf(scimRoutes.filter(({ fencing }) => fencing === 'none')), []);
 });

@@ -95,7 +95,8 @@ function checkedTerms(key: StoredKey, input: ChangeKey, nowMs: number): Terms {
 export function restrictingPart(key: Terms, change: ChangeKey): Partial<Terms> | undefined {
   const { models, expiresAtMs } = stricterTerms(key, change);
   const endsSooner = expiresAtMs < key.expiresAtMs;
-  const losesModels = widens({ ...key, models }, key);
+  // A list that shares no model with the key's has no part that only restricts.
+  const losesModels = widens({ ...key, models }, key) && !widens(key, { ...key, models });
   if (!endsSooner && !losesModels) return undefined;
   return { ...(endsSooner && { expiresAtMs }), ...(losesModels && { models }) };
 }

@@ -245,9 +245,11 @@ async function changeOrRestrict(ask: Ask, key: ApiKey, change: ChangeKey): Promi
   } catch (error) {
     if (toFailure(error).failure !== idempotencyProblems.late_request.code) throw error;
     // This write has no idempotency key, or a repetition would get its response and add nothing.
-    const { id, ofUser, by } = change;
+    const { id, ofUser, by, version } = change;
     const restriction = restrictingPart(key, change);
-    if (restriction !== undefined) await ask(apiKeys).change({ id, ofUser, by, ...restriction });
+    if (restriction !== undefined) {
+      await ask(apiKeys).change({ id, ofUser, by, ...(version && { version }), ...restriction });
+    }
     throw error;
   }
 }
@@ -368,6 +370,7 @@ const listKeys = (withUsage: AddUsage) =>
     method: 'GET',
     path: '/api/v1/api-keys',
     callers: ['session', 'viewer'],
+    worksWithoutPolicy: true,
     query: fields({
       ...pages.query,
       user: optional(userName()),

@@ -9,6 +9,7 @@ import { DAY_MS } from '#runtime/time/units.js';
 import type { DocumentKey, Store } from '#storage/store.js';
 import { SERVER } from '#storage/writes/audit-event-kinds.js';
 import { DocumentKind } from '#storage/writes/document-kind.js';
+import { requireInOrder } from '#storage/writes/object-versions.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import type { BudgetSubject } from '../budgets/contract.js';
 import type { CheckedChange, EndEdit, PolicyEdit, RequestEdit } from './contract.js';
@@ -62,7 +63,9 @@ export function requestEdit(unit: OpenUnitOfWork, request: RequestEdit): void {
   unit.values.answered(idempotency);
   if (PENDING.get(unit, id) ?? ENDED.get(unit, id)) return;
   const { file, summary, before, after } = checked;
-  const { team, budget, role } = checked.change;
+  const { team, budget, role, hooks } = checked.change;
+  // Any change of a team or a budget may free someone, because both also carry restrictions.
+  if (role?.action !== 'remove' && hooks?.mode !== 'enforce') requireInOrder(unit, request);
   const subject = (team ?? budget ?? role)?.name ?? null;
   const data = { edit: id, file, summary, subject, method, reason, before, after };
   unit.evidence.record({ kind: 'policy.edit-requested', by, data });

@@ -102,8 +102,7 @@ function commandRoutes(kind: TrialKind, title: string) {
     path: `/api/v1/${kind}s/{name}/approve`,
     callers: ['approver'],
     repeat: 'safe',
-    // The run and the step in the body order it.
-    fencing: 'none',
+    fencing: 'grant',
     pathParameters: byName,
     body: {
       struct: fields({

@@ -92,6 +92,7 @@ export function revertRaise(
   input: WithRaisedRow & { readonly by: Party },
 ): void {
   if (draft.raiseOf(request) !== undefined) return;
+  if (draft.settings === undefined) throw problemError(requestProblems.requests_awaited);
   const { subject, amount, unit } = request.raise;
   const budget = draft.teamBudgets.known.get(request.item);
   if (budget?.unit !== unit) return;

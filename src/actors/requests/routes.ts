@@ -180,6 +180,7 @@ const listRequests = (details: RequestDetails) =>
     method: 'GET',
     path: '/api/v1/requests',
     callers: ['session', 'device', 'viewer'],
+    worksWithoutPolicy: true,
     sites: [],
     query: fields({
       ...pages.query,
@@ -363,7 +364,11 @@ const endRequest = defineRoute({
   pathParameters: byId,
   body: { ...reasoned, example: { reason: 'The work is done.' } },
   answers: [{ status: 200, description: 'The updated request.', body: accessRequest }],
-  problems: [requestProblems.request_unknown, requestProblems.not_in_force],
+  problems: [
+    requestProblems.requests_awaited,
+    requestProblems.request_unknown,
+    requestProblems.not_in_force,
+  ],
   handle: async (call, { ask }) => {
     const { as, user, onlyUser } = resolveRequester(call);
     const ofUser = onlyUser('approver');

@@ -23,7 +23,6 @@ const listSessions = defineRoute({
   method: 'GET',
   path: '/api/v1/sessions',
   callers: ['session', 'admin'],
-  worksWithoutPolicy: true,
   query: fields({ ...pages.query, user: optional(userName()) }),
   answers: [
     {

@@ -12,8 +12,8 @@ import type { Exchange } from './exchange.js';
 import type { Route } from './route.js';
 
 /**
- * Returns the `ask` for the handler of a route that `mayGrant`. A late `grant` throws, now or
- * before any of its writes. The writes of a late `mixed` request are marked, for their actors.
+ * Returns the `ask` for the handler of a route that `mayGrant`. A late `grant` throws, now or just
+ * before its first write. The writes of a late `mixed` request are marked, for their actors.
  */
 export async function askInTime(
   { route, exchange }: { readonly route: Route; readonly exchange: Exchange },
@@ -23,13 +23,20 @@ export async function askInTime(
   if (hasVersion(route, exchange)) return ask;
   // A close that arrived together with the request is read in the event loop's next iteration.
   await new Promise<void>((resolve) => clock.afterTurn(() => clock.afterTurn(resolve)));
-  const mark = (): { readonly isLate?: true } => {
-    if (!exchange.hasEnded && !stalls?.mayHaveWaited(exchange.startedMs)) return {};
-    if (route.fencing === 'grant') throw lateRequest();
-    return { isLate: true };
-  };
-  mark();
-  return wrapCallerWrites(ask, async (payload, write) => write({ ...payload, ...mark() }));
+  const isLate = () => exchange.hasEnded || stalls?.mayHaveWaited(exchange.startedMs) === true;
+  if (route.fencing === 'mixed') {
+    return wrapCallerWrites(ask, (payload, write) =>
+      write(isLate() ? { ...payload, isLate: true } : payload),
+    );
+  }
+  if (isLate()) throw lateRequest();
+  let hasWritten = false;
+  return wrapCallerWrites(ask, async (payload, write) => {
+    // A grant that has begun must be completed, or a new key could stay without its limit.
+    if (!hasWritten && isLate()) throw lateRequest();
+    hasWritten = true;
+    return write(payload);
+  });
 }
 
 /** Whether the request has a `seen` that its route checks. A kill's is in the route's own query. */

@@ -63,8 +63,8 @@ export interface RouteServerOptions {
   /** A program without routes that give access omits it. */
   readonly stalls?: StallWatch;
   /**
-   * Returns the error of a route that cannot be served yet. It is checked after the caller, so that
-   * a killed or revoked one does not take its rejection for an outage.
+   * Returns the error of a route that cannot be served yet. It is checked after the pipeline has
+   * authenticated the caller, so that a killed or revoked one sees no outage.
    */
   readonly gate?: (route: Route) => Problem | undefined;
 }

@@ -32,8 +32,8 @@ export const idempotencyProblems = problems({
     retryAfterSeconds: 1,
     meaning:
       'The write would give access or replace a secret, and has no `seen`. Its client has ' +
-      'disconnected, or the replica has just stood still for three seconds or more. Only what ' +
-      'the request takes away was applied.',
+      'disconnected, or the replica has just stood still for about three seconds or more. The ' +
+      'removals in a SCIM request or in a change of an API key were applied, and nothing else.',
     usualCause: 'A process or a machine that was suspended and resumed.',
   },
   replay_superseded: {

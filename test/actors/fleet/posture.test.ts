@@ -266,9 +266,11 @@ onEachBackend(
   { actors: ['devices', 'directory', 'kill-list', awaitingPolicy] },
   async (one, _two, t) => {
     const device = await enroll(one);
-    await rejectsWith(t, one.ask(fleet).authenticate(device.digest), { code: 'stale' });
-    await rejectsWith(t, one.ask(fleet).devicePosture({ id: device.id }), { code: 'stale' });
-    await rejectsWith(t, one.ask(fleet).userPosture('ann'), { code: 'stale' });
+    await rejectsWith(t, one.ask(fleet).authenticate(device.digest), { code: 'policy_awaited' });
+    await rejectsWith(t, one.ask(fleet).devicePosture({ id: device.id }), {
+      code: 'policy_awaited',
+    });
+    await rejectsWith(t, one.ask(fleet).userPosture('ann'), { code: 'policy_awaited' });
   },
 );
 

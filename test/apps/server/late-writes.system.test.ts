@@ -29,6 +29,7 @@ const path = (name: string): string => join(installation.directory, name);
 mkdirSync(path('policy'));
 writeFileSync(path('policy/budgets.yaml'), BUDGETS);
 writeFileSync(path('policy/teams.yaml'), 'signInMaxAge: 30d\nteams: []');
+writeFileSync(path('policy/roles.yaml'), 'viewer: {users: [bob]}\n');
 writeFileSync(path('scim'), `okta:${SCIM_TOKEN}\n`);
 const options = ['--policy-dir', path('policy'), '--scim-token-file', path('scim')];
 const server = await HaloServer.start(installation, ['--data-dir', path('data')], options);
@@ -71,9 +72,16 @@ const bobsDevice = await server.enroll('bob');
 const key = await must(admin('POST', '/api-keys', { user: 'ann', name: 'k', models: ['a', 'b'] }));
 await must(setLimit('cat', 0));
 await must(setLimit('leaving', 99));
+await must(admin('PUT', limitPath('leaver'), { limit: 99, until: inHours(1), reason }));
 await must(kill('shortened', 9));
 await must(kill('prolonged', 1));
 await must(admin('PUT', '/directory', { required: true }));
+async function previewed(action: string, name: string): Promise<Send> {
+  const change = { role: { action, role: 'viewer', kind: 'user', name } };
+  const { digest } = await must(admin('POST', '/policy/edits/preview', { change }));
+  return () => admin('POST', '/policy/edits', { change, digest, reason, awaitHandEdit: true });
+}
+
 const setCap = ({ credential: token }: { credential: string }, limit: number) =>
   server.call('POST', '/api/v1/me/budgets/cap/cap', { token, body: { limit } });
 
@@ -87,6 +95,10 @@ type Send = () => Promise<{ status: number; json: any }>;
 
 /** By route: requests that give access, and requests that only take it away. */
 const CASES: Record<string, { gives: Send[]; takes: Send[] }> = {
+  applyPolicyEdit: {
+    gives: [await previewed('grant', 'ann')],
+    takes: [await previewed('remove', 'bob')],
+  },
   changeApiKey: {
     gives: [() => admin('POST', `/api-keys/${key.id}/change`, { models: ['b', 'c'] })],
     takes: [() => admin('POST', `/api-keys/${key.id}/change`, { expiresAt: inHours(1) })],
@@ -130,7 +142,10 @@ const CASES: Record<string, { gives: Send[]; takes: Send[] }> = {
     gives: [() => admin('PUT', '/directory', { required: false })],
     takes: [() => admin('PUT', '/directory', { required: true })],
   },
-  setBudgetLimit: { gives: [() => setLimit('ann', 99)], takes: [() => setLimit('bob', 1)] },
+  setBudgetLimit: {
+    gives: [() => setLimit('ann', 99), () => setLimit('leaver', 98)],
+    takes: [() => setLimit('bob', 1)],
+  },
   setOwnPromptCap: { gives: [() => setCap(annsDevice, 99)], takes: [() => setCap(bobsDevice, 1)] },
 };
 

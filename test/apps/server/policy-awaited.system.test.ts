@@ -138,11 +138,13 @@ t.test('an administrator can still end access, and find what is wrong', async (t
     `devices revoke ${lost.id} --reason Test.`,
     `key revoke ${key.id}`,
     'session revoke --user bob',
+    'request list',
     'user deprovision bob --reason Test.',
   ]) {
     matches(t, await halo(line), { exitCode: 0, err: '' }, line);
   }
   matches(t, await halo('kill list'), { exitCode: 0, out: /builder/, err: /not marked/ });
+  matches(t, await server.admin('GET', '/api/v1/me'), { status: 200 }, 'for `halo audit redo`');
   const deactivation = { Operations: [{ op: 'replace', path: 'active', value: false }] };
   const changed = await scimOf(server, SCIM_TOKEN)('PATCH', `/Users/${person.id}`, deactivation);
   matches(t, changed, { status: 200, json: { active: false } });

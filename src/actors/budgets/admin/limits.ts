@@ -6,6 +6,7 @@
 import { httpProblems } from '#http/problems/problems.js';
 import { problemError } from '#runtime/problem.js';
 import { eventTime, SERVER } from '#storage/writes/audit-event-kinds.js';
+import type { OrderedWrite } from '#storage/writes/idempotency.js';
 import { requireInOrder } from '#storage/writes/object-versions.js';
 import { AMOUNT_PERIODS, loweredTeams } from '../amount-periods.js';
 import type {
@@ -40,8 +41,13 @@ export function setLimit(writer: BudgetWriter, request: SetLimit): SubjectInfo {
   const row = writer.row(budget.name, subject);
   const replaced = row.ownLimit(budget);
   const current = writer.use(budget, subject).base.limit;
-  const endsSooner = (untilMs ?? Infinity) < (replaced?.untilMs ?? 0);
-  if (limit > current || (limit === current && endsSooner)) requireInOrder(unit, request);
+  const endMs = untilMs ?? Infinity;
+  const endsSooner = endMs < (replaced?.untilMs ?? 0);
+  const next = replaced?.revertsTo?.limit ?? defaultLimit(budget, subject, unit.nowMs);
+  const prolongsRaise = endMs > (replaced?.untilMs ?? Infinity) && limit > next;
+  if (limit > current || (limit === current && endsSooner) || prolongsRaise) {
+    requireInOrder(unit, request);
+  }
   const period = request.period ?? budget.period;
   const isSame =
     replaced?.limit === limit &&
@@ -77,10 +83,7 @@ export function setLimit(writer: BudgetWriter, request: SetLimit): SubjectInfo {
  */
 export function removeLimit(
   writer: BudgetWriter,
-  request: Pick<
-    RemoveLimit,
-    'budget' | 'subject' | 'by' | 'setUntilMs' | 'version' | 'idempotency'
-  >,
+  request: Pick<RemoveLimit, 'budget' | 'subject' | 'by' | 'setUntilMs' | keyof OrderedWrite>,
   /** With `setUntilMs`: only the overrides above this amount end. */
   above?: number,
 ): SubjectInfo {

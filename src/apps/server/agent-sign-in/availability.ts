@@ -2,11 +2,10 @@
 
 import { deviceProblems } from '#actors/devices/problems.js';
 import { portalFile } from '#actors/devices/settings.js';
-import { httpProblems } from '#http/problems/problems.js';
 import { problemError } from '#runtime/problem.js';
 import type { AcceptedSettings } from '#storage/writes/accepted-settings.js';
 
-export const UNAVAILABLE_PROBLEMS = [deviceProblems.agent_sign_in_off, httpProblems.stale];
+export const UNAVAILABLE_PROBLEMS = [deviceProblems.agent_sign_in_off];
 
 export function isSignInOn(settings: AcceptedSettings): boolean {
   return settings.of(portalFile).enrollment?.agentSignIn === true;

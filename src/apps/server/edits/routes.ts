@@ -92,8 +92,8 @@ const applyEdit = defineRoute({
   path: PATH,
   callers: ['admin'],
   repeat: 'slow',
-  // The file's digest in the body orders it.
-  fencing: 'none',
+  // The digest does not order edits, because a file gets its digest back when one is reverted.
+  fencing: 'mixed',
   // The change may have removed the caller's own role.
   isReceipt: true,
   body: {

@@ -23,7 +23,7 @@ const getActivePolicy = defineRoute({
   answers: [
     {
       status: 200,
-      description: 'Empty if no policy is loaded. `directory` requires `auditor`.',
+      description: 'Empty if the server has no policy directory. `directory` requires `auditor`.',
       body: policySummary,
     },
   ],

@@ -18,7 +18,7 @@ export const policyCommit = fields({
   checkedAt: time('When the branch was last fetched.'),
 });
 
-/** The active policy. Empty if no policy is loaded. */
+/** The active policy. Empty if the server has no policy directory. */
 export const policySummary = fields({
   digest: optional(name('SHA-256 of all its files, in hexadecimal.')),
   acceptedAt: optional(time('When it replaced another policy.')),

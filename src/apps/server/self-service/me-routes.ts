@@ -96,6 +96,7 @@ const getMe = defineRoute({
   method: 'GET',
   path: '/api/v1/me',
   callers: ['session', 'viewer'],
+  worksWithoutPolicy: true,
   answers: [
     { status: 200, description: 'The caller. For an admin token, most lists are empty.', body: me },
   ],

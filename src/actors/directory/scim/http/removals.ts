@@ -17,8 +17,8 @@ import { flag, type Received } from './values.js';
 
 type Method = 'PUT' | 'PATCH';
 
-/** The errors that the rest of a request causes. After any other, the removals would fail too. */
-const CONTENT_ERRORS: ReadonlySet<string> = new Set([
+/** The errors that a request's removals alone would not get. After any other, they fail too. */
+const GRANT_ERRORS: ReadonlySet<string> = new Set([
   ...Object.keys(scimProblems).filter(
     (code) => code !== scimProblems.directory_entry_not_found.code,
   ),
@@ -27,7 +27,7 @@ const CONTENT_ERRORS: ReadonlySet<string> = new Set([
 /** Gives up after this many invalid operations: each throws, and a body can hold millions. */
 const INVALID_MAX = 1_000;
 
-/** Applies the whole change. If its content is rejected, applies its removals and then throws. */
+/** Applies the whole change. If it is invalid or late, applies its removals and then throws. */
 export async function applyOrRemove<Change, Result>(
   apply: (change: Change) => Promise<Result>,
   whole: () => Change,
@@ -36,7 +36,7 @@ export async function applyOrRemove<Change, Result>(
   try {
     return await apply(whole());
   } catch (error) {
-    if (!(error instanceof CodedError) || !CONTENT_ERRORS.has(error.code)) throw error;
+    if (!(error instanceof CodedError) || !GRANT_ERRORS.has(error.code)) throw error;
     const change = removals();
     if (change === undefined) throw error;
     await apply(change);
