@@ -8,12 +8,7 @@
 import { operation } from '#client/api/operations.js';
 import { isRecord } from '#runtime/json.js';
 import type { AuditEventTable } from '#storage/writes/audit-event-kinds.js';
-import {
-  endsRestriction,
-  type LostEvent,
-  type RedoEvent,
-  type Repeat,
-} from '#storage/writes/redo.js';
+import type { LostEvent, RedoEvent, Repeat } from '#storage/writes/redo.js';
 import type { CauseType } from './contract.js';
 
 const TARGET = '`kind` and `id`';
@@ -36,75 +31,70 @@ function hasShortened({ data, text }: LostEvent): boolean {
   return Boolean(data['replaced']) && endMs('replaced.expiresAt') > endMs('expiresAt');
 }
 
-function killAgain(
-  event: LostEvent,
-  reason: string,
-  expiresAt: string | undefined,
-  shortens: boolean,
-): Repeat {
+/** The cause that an event concerns. Only a user's kill has several, and 2.0 recorded none. */
+function causeIn({ text }: LostEvent): CauseType | undefined {
+  const cause = text('cause');
+  const isKnown = cause === 'administrator' || cause === 'deactivation';
+  return isKnown && text('target.kind') === 'user' ? cause : undefined;
+}
+
+function deactivationOf(event: LostEvent, reason: string): Repeat {
   const { target, path } = killOf(event);
+  const query = { cause: 'deactivation' } as const;
+  const calls = [operation(KILL_OPERATION, { path, query, body: { reason } })];
+  return { target, what: `kill the deactivated ${target}`, calls };
+}
+
+const killAgain: RedoEvent = (event) => {
+  const { target, path } = killOf(event);
+  const reason = event.text('reason');
+  if (causeIn(event) === 'deactivation') return [deactivationOf(event, reason)];
+  const expiresAt = event.text('causeExpiresAt') || event.text('expiresAt') || undefined;
   if (Date.parse(expiresAt ?? '') <= event.nowMs) {
+    // A deactivation has outlasted this cause, and is repeated by its own event.
+    if (event.text('expiresAt') === '') return [];
     // Even a kill that has ended voids the mandates from before it.
     const calls = [
       operation(KILL_OPERATION, { path, body: { reason } }),
       operation(LIFT_OPERATION, { path }),
     ];
-    return { target, what: `repeat the expired kill of ${target}`, calls, grants: true };
+    return [{ target, what: `repeat the expired kill of ${target}`, calls, grants: true }];
   }
   const body = { reason, expiresAt };
-  if (shortens) {
+  if (hasShortened(event)) {
     const calls = [operation(KILL_OPERATION, { path, query: { shorten: 'true' }, body })];
     const what = `shorten the kill of ${target}`;
-    return { target, what, calls, grants: true, stillForbids: true };
+    return [{ target, what, calls, grants: true, stillForbids: true }];
   }
   // The target may have been killed for longer since the restore.
   const query = { shorten: expiresAt === undefined ? undefined : 'false' };
   const calls = [operation(KILL_OPERATION, { path, query, body })];
-  return { target, what: `kill ${target}`, calls };
-}
-
-const redoKill: RedoEvent = (event) => {
-  const { text, nowMs } = event;
-  const expiresAt = text('expiresAt') || text('causeExpiresAt') || undefined;
-  // A deactivation outlasts this cause, so repeating it must neither shorten nor lift anything.
-  const isOutlasted = expiresAt !== undefined && text('expiresAt') === '';
-  if (isOutlasted && Date.parse(expiresAt) <= nowMs) return [];
-  return [killAgain(event, text('reason'), expiresAt, hasShortened(event))];
+  return [{ target, what: `kill ${target}`, calls }];
 };
 
-function liftOf(event: LostEvent, cause: CauseType) {
-  return operation(LIFT_OPERATION, { path: killOf(event).path, query: { cause } });
-}
-
-/**
- * A lost deactivation is repeated as an administrator's kill, because only SCIM creates the other
- * cause. So the lift of a deactivation that was the last cause ends both types.
- */
-const redoLift: RedoEvent = (event) => {
+function liftOf(event: LostEvent): Repeat {
   const { target, path } = killOf(event);
-  const cause = path.kind === 'user' ? event.text('cause') : '';
-  const calls = [
-    cause === '' ? operation(LIFT_OPERATION, { path }) : liftOf(event, 'administrator'),
-    ...(cause === 'deactivation' ? [liftOf(event, cause)] : []),
-  ];
-  return [{ target, what: `lift ${target}`, calls, grants: true }];
-};
+  const calls = [operation(LIFT_OPERATION, { path, query: { cause: causeIn(event) } })];
+  return { target, what: `lift ${target}`, calls, grants: true };
+}
 
-const redoEndOfCause: RedoEvent = (event) => {
+const liftAgain: RedoEvent = (event) => [liftOf(event)];
+
+const endCauseAgain: RedoEvent = (event) => {
   const { target } = killOf(event);
+  const cause = causeIn(event);
+  const ended = cause === 'deactivation' ? 'a deactivation' : 'the administrator’s kill';
+  const what = `end ${ended} of ${target}`;
   const remaining = [event.data['remaining']].flat().filter(isRecord);
-  if (remaining.some(({ type }) => type === 'deactivation')) {
-    // The administrator's kill may now stand for a lost deactivation, so it must stay.
-    const what = `end one cause of the kill of ${target}`;
-    const advice = 'skipped, because SCIM has deactivated the user too: see halo kill list';
-    return [{ target, what, advice, needsAcceptance: false }];
+  if (cause !== undefined && remaining.every(({ type }) => type !== cause)) {
+    // A deactivation may have no event of its own: 2.0 recorded none behind a permanent kill.
+    const deactivations = remaining
+      .filter(({ type }) => type === 'deactivation')
+      .map(({ reason }) => deactivationOf(event, String(reason)));
+    return [...deactivations, { ...liftOf(event), what, stillForbids: true }];
   }
-  const [{ reason, expiresAt: end } = {}] = remaining;
-  const expiresAt = typeof end === 'string' ? end : undefined;
-  const kill = killAgain(event, String(reason), expiresAt, expiresAt !== undefined);
-  const calls = [liftOf(event, 'deactivation'), ...kill.calls];
-  const what = `end the deactivation of ${target}`;
-  return [{ target, what, calls, grants: true, stillForbids: !endsRestriction(kill) }];
+  const advice = 'skipped, because a lift would end another user’s deactivation too';
+  return [{ target, what, advice, needsAcceptance: false }];
 };
 
 export const killListAuditEvents = {
@@ -125,14 +115,14 @@ export const killListAuditEvents = {
       epoch: EPOCH,
     },
     sentence: '{by} killed {target.kind} {target.id}',
-    restore: { repeated: redoKill },
+    restore: { repeated: killAgain },
   },
   'kill-list.lifted': {
     when: 'A kill was lifted, and no cause remains.',
     by: ['admin', 'user', 'directory-service', 'server'],
     data: { target: TARGET, cause: CAUSE, lifted: KILL, version: VERSION, epoch: EPOCH },
     sentence: '{by} lifted the kill of {target.kind} {target.id}',
-    restore: { repeated: redoLift },
+    restore: { repeated: liftAgain },
   },
   'kill-list.cause-ended': {
     when: 'One cause of a user’s kill was lifted or expired. The user stays killed for another.',
@@ -146,14 +136,14 @@ export const killListAuditEvents = {
       epoch: EPOCH,
     },
     sentence: '{by} ended one cause of the kill of {target.kind} {target.id}, who stays killed',
-    restore: { repeated: redoEndOfCause },
+    restore: { repeated: endCauseAgain },
   },
   'kill-list.expired': {
     when: 'A kill expired.',
     by: ['server'],
     data: { target: TARGET, cause: CAUSE, lifted: KILL, version: VERSION, epoch: EPOCH },
     sentence: 'The kill of {target.kind} {target.id} expired',
-    restore: { repeated: redoLift },
+    restore: { repeated: liftAgain },
   },
 } as const satisfies AuditEventTable;
 

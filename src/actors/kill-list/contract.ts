@@ -41,6 +41,8 @@ export interface Causes {
 export interface Kill extends KillTarget, ByAdmin {
   readonly reason: string;
   readonly expiresAtMs?: number;
+  /** With a user's permanent kill, `deactivation` repeats one that a restore has lost. */
+  readonly cause?: CauseType;
   /** Whether it replaces an active kill that ends later. By default, that kill stays. */
   readonly mayShorten?: boolean;
   /** A kill that stays is stored again, so that no lift which was sent earlier removes it. */

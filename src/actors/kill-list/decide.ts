@@ -14,6 +14,7 @@ import {
   longestCause,
   mergedCauses,
   missingCauses,
+  NO_CAUSES,
   withoutExpired,
 } from './causes.js';
 import { addCause, copyCauses, endCauses } from './changes.js';
@@ -140,6 +141,9 @@ function kill(draft: KillListDraft, input: Kill): Killed {
   const before = withoutExpired(draft.causesOfIdentity(input), nowMs);
   const earlier = before.administrator;
   requireKillable(draft, input, earlier);
+  if (input.cause === 'deactivation' && input.kind === 'user' && input.expiresAtMs === undefined) {
+    return repeatDeactivation(draft, input, before);
+  }
   const isKept = earlier !== null && staysDespite(earlier, input);
   const reason = draft.unit.evidence.mask('reason', input.reason);
   const administrator = isKept
@@ -159,6 +163,21 @@ function kill(draft: KillListDraft, input: Kill): Killed {
   if (isKept) return { ...result, outcome: 'kept' };
   if (earlier === null) return { ...result, outcome: 'created' };
   return { ...result, outcome: 'replaced', replaced: { kind, id, ...earlier } };
+}
+
+/** Adds a deactivation that is known only from the audit log, which lacks its SCIM user. */
+function repeatDeactivation(draft: KillListDraft, input: Kill, before: Causes): Killed {
+  const { id: address, by } = input;
+  const reason = draft.unit.evidence.mask('reason', input.reason);
+  const deactivation = { address, scimId: null, reason, by: by.id, atMs: draft.timeOfKill(input) };
+  const causes = mergedCauses(before, { ...NO_CAUSES, deactivations: [deactivation] });
+  const isNew = causes.deactivations.length > before.deactivations.length;
+  for (const name of draft.namesThatFit(input)) {
+    if (!longestCause(missingCauses(draft.causesOf(name), causes))) continue;
+    addCause(draft, name, { causes, type: 'deactivation', cause: input, by });
+  }
+  const entry = listedEntry(draft.entryOf(input) as KillEntry, causes);
+  return { ...draft.position(), entry, outcome: isNew ? 'created' : 'kept' };
 }
 
 function requireKillable(draft: KillListDraft, input: Kill, earlier: Cause | null): void {

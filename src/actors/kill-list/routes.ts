@@ -71,6 +71,9 @@ const kill = defineRoute({
       word(['true', 'false'], 'Whether to replace a kill that ends later. Default: `false`.'),
     ),
     seen: SEEN,
+    cause: optional(
+      word(CAUSE_TYPES, '`deactivation` repeats one after a restore. Default: `administrator`.'),
+    ),
   }),
   ignoresUnknown: true,
   body: { struct: killBody, example: { reason: 'Its key leaked.' } },
@@ -87,11 +90,12 @@ const kill = defineRoute({
     killListProblems.kill_changed,
   ],
   handle: async (call, { ask }) => {
-    const { shorten, seen } = call.query;
+    const { shorten, seen, cause } = call.query;
     const request = {
       // An unknown parameter must not delay a kill, but it may have been meant to limit one.
       mayShorten: shorten === 'true' && !call.hasUnknownQuery,
       confirmsExisting: shorten !== undefined,
+      ...(cause !== undefined && { cause }),
       ...(seen !== undefined && { seen: positionOf(seen) }),
       ...killable(canonical(call.path)),
       ...infoOf(killBody)(call.body),

@@ -7,7 +7,7 @@ import { changesOf } from '#apps/halo/backup/redo/changes.js';
 import { withOneBlock } from '#apps/halo/backup/redo/holder-last.js';
 import { namedSources } from '#apps/halo/backup/redo/sources.js';
 import { AUDIT_EVENT_KINDS } from '#apps/server/modules.js';
-import { isRepeat, requestAt } from '#storage/writes/redo.js';
+import { isRepeat, type Repeat, requestAt } from '#storage/writes/redo.js';
 import { TEST_KEYS, timeOf } from '../../fixtures/audit/chains.js';
 import { containing, matches } from '../../fixtures/match.js';
 import {
@@ -320,31 +320,43 @@ t.test('a redo with one token repeats its holder’s shortened kill in full', as
   t.strictSame(withOneBlock(own.filter(isRepeat), 0), [own[1]]);
 });
 
-/** The requests that repeat an event about the kill of the user `bob`. */
-function requestsFor(kind: string, fields: object): string[] {
-  const data = { target: { kind: 'user', id: 'bob' }, reason: 'r', ...fields };
+/** The changes that repeat an event about the kill of the user `bob`. */
+function repeatsOf(kind: string, fields: object): Repeat[] {
+  const data = { target: { kind: 'user', id: 'bob' }, reason: 'r', expiresAt: null, ...fields };
   const context = { nowMs: Date.parse(now()), isLost: () => false };
-  return changesOf({ kind: `kill-list.${kind}`, data, at: now() }, context)
-    .filter(isRepeat)
-    .flatMap(({ calls }) => calls.map((call) => requestAt(call, 0)))
-    .map(({ method, url }) => `${method} ${url.split('?')[1] ?? ''}`);
+  return changesOf({ kind: `kill-list.${kind}`, data, at: now() }, context).filter(isRepeat);
 }
 
+const OWN = { cause: 'administrator' };
+const LEFT = { cause: 'deactivation' };
+const STILL_LEFT = { remaining: [{ type: 'deactivation', reason: 'r' }] };
+
 t.test('a repeated change of one cause of a kill never ends another', async (t) => {
-  const own = { cause: 'administrator', expiresAt: null };
-  const remaining = [{ type: 'deactivation' }];
-  t.strictSame(requestsFor('cause-ended', { ...own, remaining }), [], 'a deactivation remains');
-  t.strictSame(requestsFor('killed', { ...own, causeExpiresAt: timeOf(0) }), [], 'it has expired');
-  t.strictSame(requestsFor('killed', { ...own, causeExpiresAt: FAR }), ['PUT shorten=false']);
-  t.strictSame(requestsFor('expired', own), ['DELETE cause=administrator']);
-  const kill = { type: 'administrator', reason: 'r', expiresAt: FAR };
-  t.strictSame(requestsFor('cause-ended', { cause: 'deactivation', remaining: [kill] }), [
-    'DELETE cause=deactivation',
-    'PUT shorten=true',
-  ]);
-  t.strictSame(
-    requestsFor('lifted', { cause: 'deactivation' }),
-    ['DELETE cause=administrator', 'DELETE cause=deactivation'],
-    'the last cause has ended',
-  );
+  for (const [kind, fields, expected] of [
+    ['killed', LEFT, ['PUT cause=deactivation']],
+    ['killed', { ...OWN, causeExpiresAt: FAR }, ['PUT shorten=false']],
+    ['killed', { ...OWN, causeExpiresAt: timeOf(0) }, []],
+    [
+      'cause-ended',
+      { ...OWN, ...STILL_LEFT },
+      ['PUT cause=deactivation', 'DELETE cause=administrator'],
+    ],
+    ['cause-ended', { ...LEFT, ...STILL_LEFT }, []],
+    ['expired', OWN, ['DELETE cause=administrator']],
+    ['lifted', LEFT, ['DELETE cause=deactivation']],
+  ] as const) {
+    const requests = repeatsOf(kind, fields)
+      .flatMap(({ calls }) => calls.map((call) => requestAt(call, 0)))
+      .map(({ method, url }) => `${method} ${url.split('?')[1]}`);
+    t.strictSame(requests, expected, `${kind} ${JSON.stringify(fields)}`);
+  }
+});
+
+t.test('a redo with one token repeats its holder’s deactivation', async (t) => {
+  const changes = [
+    ...repeatsOf('killed', LEFT),
+    ...repeatsOf('killed', { ...OWN, causeExpiresAt: FAR }),
+    ...repeatsOf('cause-ended', { ...OWN, ...STILL_LEFT }),
+  ];
+  matches(t, withOneBlock(changes, 0), [{ needsAcceptance: true }, { calls: changes[0]?.calls }]);
 });

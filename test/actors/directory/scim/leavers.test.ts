@@ -171,6 +171,16 @@ onEachBackend('a new name gets each cause of the kill', WANTED, async (one, two,
   t.strictSame(await killed(two), { [ADDRESS]: 'okta', renamed: 'okta' });
 });
 
+onEachBackend('a repeated deactivation is a cause of its own', WANTED, async (one, two, t) => {
+  await one.ask(killList).kill({ ...TARGET, ...ROOT });
+  const repeat = { ...TARGET, ...ROOT, reason: 'Bob has left.', cause: 'deactivation' } as const;
+  t.equal((await one.ask(killList).kill(repeat)).outcome, 'created');
+  t.equal((await two.ask(killList).kill(repeat)).outcome, 'kept');
+  const remaining = [{ type: 'deactivation', reason: repeat.reason }];
+  matches(t, await two.ask(killList).lift({ ...TARGET, ...ROOT }), { lifted: true, remaining });
+  matches(t, await one.ask(killList).lift({ ...TARGET, ...ROOT }), { lifted: false, remaining });
+});
+
 onEachBackend('each user with one address is a cause', WANTED, async (one, two, t) => {
   const first = await hire(one);
   await setActive(one, first, false);

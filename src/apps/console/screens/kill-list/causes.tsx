@@ -37,7 +37,8 @@ export function Causes({ of: causes }: { readonly of: readonly ListedCause[] }):
 
 /** What a lift of this entry does, for the user who is about to confirm it. */
 export function liftEffect(entry: KillEntry | undefined): string {
-  const allowed = 'Gateways allow its requests again as soon as they receive the change.';
+  const unless = entry?.kind === 'user' ? ', unless the user is deprovisioned' : '';
+  const allowed = `Gateways allow its requests again as soon as they receive the change${unless}.`;
   if (entry === undefined || !isDeactivated(causesIn(entry))) return allowed;
   const kill = administratorsKill(entry);
   if (kill === undefined) {

@@ -35,6 +35,14 @@ function concernsKill({ calls }: Repeat): boolean {
   return calls.some((call) => requestAt(call, 0).url.startsWith(`${list}/`));
 }
 
+function repeatsDeactivation({ calls }: Repeat): boolean {
+  return calls.some((call) => isPut(call) && requestAt(call, 0).url.endsWith('cause=deactivation'));
+}
+
+function isAdministratorsKill(redo: Repeat): boolean {
+  return blocksUser(redo) && !repeatsDeactivation(redo);
+}
+
 /**
  * Replaces the holder's changes, in their order, with what one token can do. The token stops at the
  * first block, so only one is repeated: the one that still applies, or else one that has ended.
@@ -45,13 +53,17 @@ export function withOneBlock(holderChanges: readonly Repeat[], clockAheadMs: num
   const killChanges = holderChanges.filter(concernsKill);
   const statusChanges = holderChanges.filter((redo) => !concernsKill(redo));
   const deprovisioning = statusChanges.findLast(blocksUser);
-  const kill = killChanges.findLast(blocksUser);
-  const isKilled = kill !== undefined && kill === killChanges.at(-1) && !endsRestriction(kill);
+  // A kill can have several causes. A deactivation never expires, so it is the one to repeat.
+  const active = killChanges.slice(killChanges.findLastIndex(endsRestriction) + 1);
+  const kill = active.findLast(repeatsDeactivation) ?? killChanges.findLast(blocksUser);
+  const isKilled = kill !== undefined && active.includes(kill);
+  const others = isKilled && repeatsDeactivation(kill) ? active.filter(isAdministratorsKill) : [];
   if (deprovisioning !== undefined && deprovisioning === statusChanges.at(-1)) {
     return [...before, ...(isKilled ? [omitted(kill)] : []), deprovisioning];
   }
   const last = kill === undefined ? [] : [isKilled ? kill : briefly(kill, clockAheadMs)];
-  return [...before, ...(deprovisioning ? [omitted(deprovisioning)] : []), ...last];
+  const skipped = [...(deprovisioning ? [deprovisioning] : []), ...others];
+  return [...before, ...skipped.map(omitted), ...last];
 }
 
 /** Turns a block that cannot be repeated into a report. */
