@@ -25,10 +25,10 @@ function killOf({ text }: LostEvent) {
   return { target: `${path.kind}/${path.id}`, path };
 }
 
-/** Whether the event's kill replaced one that ended later. */
-function hasShortened({ data, text }: LostEvent): boolean {
-  const endMs = (field: string): number => Date.parse(text(field)) || Number.POSITIVE_INFINITY;
-  return Boolean(data['replaced']) && endMs('replaced.expiresAt') > endMs('expiresAt');
+/** Whether the event's kill replaced one that ended after `expiresAt`. */
+function hasShortened({ data, text }: LostEvent, expiresAt = ''): boolean {
+  const endMs = (time: string): number => Date.parse(time) || Number.POSITIVE_INFINITY;
+  return Boolean(data['replaced']) && endMs(text('replaced.expiresAt')) > endMs(expiresAt);
 }
 
 /** The cause that an event concerns. Only a user's kill has several, and 2.0 recorded none. */
@@ -61,7 +61,7 @@ const killAgain: RedoEvent = (event) => {
     return [{ target, what: `repeat the expired kill of ${target}`, calls, grants: true }];
   }
   const body = { reason, expiresAt };
-  if (hasShortened(event)) {
+  if (hasShortened(event, expiresAt)) {
     const calls = [operation(KILL_OPERATION, { path, query: { shorten: 'true' }, body })];
     const what = `shorten the kill of ${target}`;
     return [{ target, what, calls, grants: true, stillForbids: true }];
@@ -110,7 +110,9 @@ export const killListAuditEvents = {
       expiresAt: 'when the last cause expires, or null',
       cause: CAUSE,
       causeExpiresAt: 'when this cause expires, or null',
-      replaced: 'the previous entry (`reason`, `by`, `at`, `expiresAt`), or null',
+      replaced:
+        'the administrator’s previous kill (`reason`, `by`, `at`, `expiresAt`), or null. For a ' +
+        'deactivation, the previous entry',
       version: VERSION,
       epoch: EPOCH,
     },

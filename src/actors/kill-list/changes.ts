@@ -14,18 +14,23 @@ export function addCause(draft: KillListDraft, target: KillTarget, addition: Add
   draft.kill(target, causes, atMs, members);
 }
 
-/** Gives a name these causes on the server's behalf, as after a rename or a failover. */
+/**
+ * Gives a name these causes on the server's behalf, as after a rename or a failover. Each cause
+ * that is not in `recorded` gets its own event, because a restore repeats only what the log has.
+ */
 export function copyCauses(
   draft: KillListDraft,
   target: KillTarget,
   copy: Pick<Addition, 'causes' | 'atMs' | 'members'>,
+  recorded = draft.causesOf(target),
 ): void {
   const { causes } = copy;
-  const missing = missingCauses(draft.causesOf(target), causes);
-  const cause = longestCause(missing) ?? longestCause(causes);
-  if (cause === undefined) return;
-  const type = cause === causes.administrator ? 'administrator' : 'deactivation';
-  addCause(draft, target, { ...copy, type, cause, by: SERVER });
+  const { administrator, deactivations } = missingCauses(recorded, causes);
+  const missing = [administrator ?? [], deactivations].flat();
+  for (const cause of missing.length > 0 ? missing : [longestCause(causes) ?? []].flat()) {
+    const type = cause === causes.administrator ? 'administrator' : 'deactivation';
+    addCause(draft, target, { ...copy, type, cause, by: SERVER });
+  }
 }
 
 /**

@@ -42,14 +42,19 @@ import {
 import { earlierKillSentence, endsLater } from './earlier-kill.js';
 import { killChecked, storedTarget, type Target } from './kill-target.js';
 import { intendedKind, KILL_KINDS } from './kinds.js';
-import { liftOutput } from './lift-output.js';
+import { confirmEndOfDeactivation, liftOutput } from './lift-output.js';
 import { ownKillWarning } from './own-kill.js';
 import { type killEntry, killListDocument, killResult, liftResult } from './schemas.js';
 import { fetchMarks, type Marks } from './unmatched-marks.js';
 import { ackStatusFacts, waitingText } from './wait-output.js';
 
 /** A temporary kill lasts at most a year; for longer, omit the expiration. */
-const EXPIRES_IN_BOUNDS = { minMs: 1_000, maxMs: 366 * DAY_MS };
+const EXPIRES_IN_BOUNDS = {
+  minMs: 1_000,
+  maxMs: 366 * DAY_MS,
+  // A kill of ten minutes is usual in an incident, and must not fail. One of ten months is not.
+  likelyMaxMs: 270 * DAY_MS,
+};
 /** A wait lasts up to an hour, far longer than gateways need to reconnect. */
 const WAIT_BOUNDS = { minMs: 100, maxMs: HOUR_MS };
 const WAIT_DEFAULT = '30s';
@@ -255,6 +260,7 @@ const LIFT: CommandSpec = {
       const stored = storedName(kind, id).toLowerCase();
       const entry = list.entries.find((one) => one.kind === kind && one.id === stored);
       const query = { cause: causeToLift(entry), seen: positionOf(list) };
+      const endsDeactivation = await confirmEndOfDeactivation(entry, output);
       const lift = async (one: string) =>
         readAs(
           liftResult,
@@ -268,7 +274,7 @@ const LIFT: CommandSpec = {
       const isName = kind === 'device' && literal.lifted === false;
       const resolved = isName ? await resolveDevice(api, id, output) : id;
       const value = resolved === id ? literal : await lift(resolved);
-      const { facts, sentence, notices } = liftOutput({ kind, id }, value);
+      const { facts, sentence, notices } = liftOutput({ kind, id }, value, endsDeactivation);
       for (const notice of notices) output.err(`halo: ${printable(notice)}\n`);
       const wasKilled = value.lifted !== false || value.remaining !== undefined;
       const meant = wasKilled ? undefined : similarKill(list.entries, { kind, id });

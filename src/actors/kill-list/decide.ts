@@ -30,7 +30,7 @@ import type {
   Lifted,
 } from './contract.js';
 import { KILL_LIST_ENTRIES_MAX, type KillListDraft } from './draft.js';
-import { followLeavers } from './leavers.js';
+import { applyPendingLeavers, followLeavers } from './leavers.js';
 import { isKilledSince, lift } from './lift.js';
 import { hasLaterLiftNote, lostCauses } from './lost-kills.js';
 import { killListProblems } from './problems.js';
@@ -142,7 +142,7 @@ function kill(draft: KillListDraft, input: Kill): Killed {
   const earlier = before.administrator;
   requireKillable(draft, input, earlier);
   if (input.cause === 'deactivation' && input.kind === 'user' && input.expiresAtMs === undefined) {
-    return repeatDeactivation(draft, input, before);
+    return repeatDeactivation(draft, input);
   }
   const isKept = earlier !== null && staysDespite(earlier, input);
   const reason = draft.unit.evidence.mask('reason', input.reason);
@@ -166,8 +166,11 @@ function kill(draft: KillListDraft, input: Kill): Killed {
 }
 
 /** Adds a deactivation that is known only from the audit log, which lacks its SCIM user. */
-function repeatDeactivation(draft: KillListDraft, input: Kill, before: Causes): Killed {
+function repeatDeactivation(draft: KillListDraft, input: Kill): Killed {
   const { id: address, by } = input;
+  // A reactivation that is still pending came earlier, and must not end this cause afterward.
+  applyPendingLeavers(draft, draft.state.targetsOf(input));
+  const before = withoutExpired(draft.causesOfIdentity(input), draft.unit.nowMs);
   const reason = draft.unit.evidence.mask('reason', input.reason);
   const deactivation = { address, scimId: null, reason, by: by.id, atMs: draft.timeOfKill(input) };
   const causes = mergedCauses(before, { ...NO_CAUSES, deactivations: [deactivation] });

@@ -34,12 +34,14 @@ export function killedEvent(
   { kind, id }: KillTarget,
   { causes, type, cause, by }: Addition,
 ): AuditEvent<'kill-list.killed'> {
-  const before = draft.entryOf({ kind, id });
+  const target = { kind, id };
+  const before =
+    type === 'administrator' ? draft.causesOf(target).administrator : draft.entryOf(target);
   return {
     kind: 'kill-list.killed',
     by,
     data: {
-      target: { kind, id },
+      target,
       reason: cause.reason,
       expiresAt: eventTime(longestCause(causes)?.expiresAtMs),
       cause: type,

@@ -70,7 +70,10 @@ export function followLeavers(draft: KillListDraft): Lifted {
     const target = userTarget(address);
     const causes = draft.causesOfIdentity(target);
     for (const name of draft.namesThatFit(target)) {
-      copyCauses(draft, name, { causes, atMs: draft.entryOf(name)?.atMs });
+      // `causesOf` already has the deactivation, of which the audit log has no event yet.
+      const deactivations = draft.storedCauses.get(name.id)?.causes.deactivations ?? [];
+      const recorded = { ...draft.causesOf(name), deactivations };
+      copyCauses(draft, name, { causes, atMs: draft.entryOf(name)?.atMs }, recorded);
     }
   }
   for (const leaver of dueLeavers(draft.state, draft.entries.size)) applyLeaver(draft, leaver);

@@ -38,15 +38,16 @@ const getKillList = defineRoute({
     {
       status: 200,
       description:
-        'The kill list. Its ETag is `"<epoch>.<version>"` on every replica. An entry has ' +
-        '`causes` if a deactivation in SCIM is among them.',
+        'The kill list. Its ETag is `"<epoch>.<version>"` on every replica. Except for a ' +
+        'gateway, an entry has `causes` if a deactivation in SCIM is among them.',
       body: killListDocument,
     },
   ],
   caching: 'entity-tag',
   handle: async (call, { killList }) => {
     const { entityTag, body } = await killList();
-    return { status: 200, body: call.matches(entityTag) ? undefined : body(), entityTag };
+    if (call.matches(entityTag)) return { status: 200, entityTag };
+    return { status: 200, body: body(call.caller.kind !== 'gateway'), entityTag };
   },
 });
 

@@ -1,11 +1,11 @@
 import type { KillCause, KillEntry } from './contract.js';
 
-/** Converts a kill to the JSON that gateways receive by push. */
+/** Converts a kill to the JSON that gateways receive. */
 export function entryOnTheWire(entry: KillEntry): object {
   return { kind: entry.kind, id: entry.id, ...causeOnTheWire(entry) };
 }
 
-/** Converts a kill to the JSON of the whole list, which administrators read too. */
+/** Converts a kill to the JSON that administrators read. */
 export function entryWithCauses(entry: KillEntry): object {
   const causes = entry.causes?.map((cause) => ({ type: cause.type, ...causeOnTheWire(cause) }));
   return { ...entryOnTheWire(entry), causes };

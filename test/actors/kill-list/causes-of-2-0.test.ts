@@ -75,6 +75,8 @@ onEachBackend('2.0’s changes between this release’s count', WANTED, async (o
   await storeAs20(one, applied(1, true));
   t.strictSame(await causes(two), BOTH, 'a deactivation');
   t.equal((await one.ask(killList).version()).version, version + 1, 'cached lists are outdated');
+  const recorded = [{ data: { cause: 'administrator' } }, { data: { cause: 'deactivation' } }];
+  matches(t, await one.recorded(), recorded, 'a restore can repeat both causes');
   await storeAs20(one, applied(2, false));
   t.strictSame(await causes(two), ['administrator'], 'a reactivation');
   await storeAs20(one, applied(3, true));

@@ -270,6 +270,8 @@ t.test('the list shows each cause, and a lift reports what still blocks the user
     { epoch: EPOCH, version: 9, lifted: true, remaining: [left] },
     { ...list, entries: [] },
     { epoch: EPOCH, version: 9, lifted: false, deprovisioned: true },
+    { ...list, entries: [{ ...entry, causes: [left] }] },
+    { epoch: EPOCH, version: 9, lifted: true },
     list,
     { items: [], more: false },
   ]);
@@ -280,10 +282,22 @@ t.test('the list shows each cause, and a lift reports what still blocks the user
   });
   t.equal(asked[1], `DELETE /api/v1/kill-list/user/Ann?cause=administrator&seen=${EPOCH}.8`);
   t.match((await halo('lift', 'user', 'ann')).err, /deprovisioned.* halo user reinstate ann/);
+  t.match((await halo('lift', 'user', 'ann')).err, /lifted a deactivation.* halo kill user ann/);
   t.match(
     (await halo('kill', 'list')).out,
     /ann +administrator .*leaked\n.*ann +deactivation .*left/,
   );
+});
+
+t.test('on a terminal, a lift asks before it ends a deactivation', async (t) => {
+  const causes = [{ type: 'deactivation', reason: 'Ann has left', by: 'okta', at: ENTRY.at }];
+  const entries = [{ ...ENTRY, kind: 'user', id: 'ann', causes }];
+  const { asked, url } = await mockServer(t, [
+    { epoch: EPOCH, version: 8, asOf: ENTRY.at, entries },
+  ]);
+  const declined = await haloAt(t, url, async () => false)('lift', 'user', 'ann');
+  matches(t, declined, { exitCode: 1, err: /Ann has left.*nothing was lifted/s });
+  t.strictSame(asked, ['GET /api/v1/kill-list']);
 });
 
 t.test('a kill says what it did to an earlier one, and shortens it only if told', async (t) => {

@@ -41,6 +41,18 @@ t.test('a gateway and a viewer get the list under its version as the entity tag'
   t.equal(front.gateways.last('authenticate')?.payload, digestOf(GATEWAY_TOKEN));
 });
 
+t.test('a gateway does not learn the causes of a kill', async (t) => {
+  const position = { epoch: EPOCH, version: 7, asOfMs: 1 };
+  const cause = { reason: 'r', by: 'okta', atMs: 1 };
+  const entry = { kind: 'user', id: 'ann', ...cause, causes: [{ type: 'deactivation', ...cause }] };
+  const front = await startFront({ kills: () => ({ answer: { ...position, entries: [entry] } }) });
+  t.teardown(() => front.close());
+  const causesFor = async (sent: Sent) =>
+    (await call(front.url, 'GET', LIST, sent)).json.entries[0].causes;
+  matches(t, await causesFor(admin), [{ type: 'deactivation' }]);
+  t.equal(await causesFor(gateway), undefined);
+});
+
 t.test('a poll with the current ETag gets 304 without reading the list', async (t) => {
   const front = await startFront();
   t.teardown(() => front.close());

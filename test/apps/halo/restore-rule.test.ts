@@ -335,6 +335,11 @@ t.test('a repeated change of one cause of a kill never ends another', async (t) 
   for (const [kind, fields, expected] of [
     ['killed', LEFT, ['PUT cause=deactivation']],
     ['killed', { ...OWN, causeExpiresAt: FAR }, ['PUT shorten=false']],
+    [
+      'killed',
+      { ...OWN, causeExpiresAt: FAR, replaced: { expiresAt: null } },
+      ['PUT shorten=true'],
+    ],
     ['killed', { ...OWN, causeExpiresAt: timeOf(0) }, []],
     [
       'cause-ended',
@@ -359,4 +364,13 @@ t.test('a redo with one token repeats its holder’s deactivation', async (t) =>
     ...repeatsOf('cause-ended', { ...OWN, ...STILL_LEFT }),
   ];
   matches(t, withOneBlock(changes, 0), [{ needsAcceptance: true }, { calls: changes[0]?.calls }]);
+});
+
+t.test('a redo with one token does not repeat a deactivation that has ended', async (t) => {
+  const changes = [
+    ...repeatsOf('killed', { ...OWN, expiresAt: FAR }),
+    ...repeatsOf('killed', LEFT),
+    ...repeatsOf('cause-ended', { ...LEFT, remaining: [{ type: 'administrator' }] }),
+  ];
+  t.strictSame(withOneBlock(changes, 0), [changes[0]]);
 });

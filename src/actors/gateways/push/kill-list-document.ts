@@ -5,7 +5,8 @@
  */
 import { httpProblems } from '#http/problems/problems.js';
 import { problemError } from '#runtime/problem.js';
-import { entryWithCauses } from '../../kill-list/wire-entry.js';
+import type { KillEntry } from '../../kill-list/contract.js';
+import { entryOnTheWire, entryWithCauses } from '../../kill-list/wire-entry.js';
 import type { KillListFeed } from './kill-list-feed.js';
 
 declare module '#http/routes/route.js' {
@@ -18,11 +19,19 @@ declare module '#http/routes/route.js' {
 export interface KillListResponse {
   /** `"<epoch>.<version>"`, quotes included; the same on every replica. */
   readonly entityTag: string;
-  body(): Buffer;
+  /** Gateways get no causes, which can name SCIM users and the reasons of other kills. */
+  body(withCauses: boolean): Buffer;
+}
+
+interface Version {
+  readonly entityTag: string;
+  readonly list: readonly KillEntry[];
+  /** The JSON of the entries, by whether it has their causes. */
+  readonly entries: Map<boolean, Buffer>;
 }
 
 export class KillListDocument {
-  private cached: { readonly entityTag: string; readonly entries: Buffer } | undefined;
+  private cached: Version | undefined;
 
   constructor(private readonly feed: Pick<KillListFeed, 'caughtUp' | 'mirror'>) {}
 
@@ -41,12 +50,18 @@ export class KillListDocument {
     const { epoch, version } = position;
     const entityTag = `"${epoch}.${version}"`;
     if (this.cached?.entityTag !== entityTag) {
-      const entries = JSON.stringify(mirror.list().map(entryWithCauses));
-      this.cached = { entityTag, entries: Buffer.from(`${entries}}`, 'utf8') };
+      this.cached = { entityTag, list: mirror.list(), entries: new Map() };
     }
-    const { entries } = this.cached;
+    const { list, entries } = this.cached;
+    const serialize = (withCauses: boolean): Buffer =>
+      Buffer.from(`${JSON.stringify(list.map(withCauses ? entryWithCauses : entryOnTheWire))}}`);
     const asOf = new Date(asOfMs).toISOString();
     const head = `{"epoch":"${epoch}","version":${version},"asOf":"${asOf}","entries":`;
-    return { entityTag, body: () => Buffer.concat([Buffer.from(head, 'latin1'), entries]) };
+    const body = (withCauses: boolean): Buffer =>
+      Buffer.concat([
+        Buffer.from(head, 'latin1'),
+        entries.getOrInsertComputed(withCauses, serialize),
+      ]);
+    return { entityTag, body };
   }
 }

@@ -1,6 +1,6 @@
 /**
- * The `kill-causes` stream, which holds the causes of a user's kill where the entry alone does not
- * show them, and the function that reads any kill's causes.
+ * The `kill-causes` stream, which holds the causes of a user's kill once a deactivation has
+ * concerned that name, and the function that reads any kill's causes.
  *
  * Release 2.0 changes entries and `leaver-kills` without this stream, during an upgrade and after a
  * rollback. So a record here is checked against both (docs/internals/adr/0090-causes-of-a-kill.md).

@@ -27,10 +27,10 @@ t.test('ETag, version and entries stay consistent when the list changes later', 
   const answer = await document.current();
   mirror.replace(at(2, 'one', 'two'));
   t.equal(answer.entityTag, `"${EPOCH}.1"`);
-  matches(t, JSON.parse(answer.body().toString()), { version: 1, entries: [{ id: 'one' }] });
-  t.equal(JSON.parse(answer.body().toString()).entries.length, 1);
+  matches(t, JSON.parse(answer.body(false).toString()), { version: 1, entries: [{ id: 'one' }] });
+  t.equal(JSON.parse(answer.body(false).toString()).entries.length, 1);
   const next = await document.current();
-  matches(t, JSON.parse(next.body().toString()), {
+  matches(t, JSON.parse(next.body(false).toString()), {
     version: 2,
     entries: [{ id: 'one' }, { id: 'two' }],
   });
@@ -46,9 +46,9 @@ t.test('each version is serialized once, with a current asOf', async (t) => {
     return list();
   };
   const document = new KillListDocument(feedOf(mirror));
-  const first = JSON.parse((await document.current()).body().toString());
+  const first = JSON.parse((await document.current()).body(false).toString());
   mirror.applyBroadcast({ type: 'unchanged', epoch: EPOCH, version: 1, asOfMs: 1_790_000_005_000 });
-  const second = JSON.parse((await document.current()).body().toString());
+  const second = JSON.parse((await document.current()).body(false).toString());
   t.equal(listed, 1);
   t.equal(first.asOf, '2026-09-21T14:13:20.001Z');
   t.equal(second.asOf, '2026-09-21T14:13:25.000Z');

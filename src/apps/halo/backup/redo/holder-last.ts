@@ -35,8 +35,18 @@ function concernsKill({ calls }: Repeat): boolean {
   return calls.some((call) => requestAt(call, 0).url.startsWith(`${list}/`));
 }
 
+function namesDeactivation(call: RedoCall): boolean {
+  return requestAt(call, 0).url.endsWith('cause=deactivation');
+}
+
 function repeatsDeactivation({ calls }: Repeat): boolean {
-  return calls.some((call) => isPut(call) && requestAt(call, 0).url.endsWith('cause=deactivation'));
+  return calls.some((call) => isPut(call) && namesDeactivation(call));
+}
+
+/** Leaves out each deactivation that ended while an administrator's kill went on. */
+function withoutEndedDeactivations(changes: readonly Repeat[]): Repeat[] {
+  const end = changes.findLastIndex((one) => one.stillForbids && one.calls.some(namesDeactivation));
+  return changes.filter((one, at) => at > end || !repeatsDeactivation(one));
 }
 
 function isAdministratorsKill(redo: Repeat): boolean {
@@ -50,7 +60,7 @@ function isAdministratorsKill(redo: Repeat): boolean {
  */
 export function withOneBlock(holderChanges: readonly Repeat[], clockAheadMs: number): Redo[] {
   const before = holderChanges.slice(0, holderChanges.findIndex(blocksUser));
-  const killChanges = holderChanges.filter(concernsKill);
+  const killChanges = withoutEndedDeactivations(holderChanges.filter(concernsKill));
   const statusChanges = holderChanges.filter((redo) => !concernsKill(redo));
   const deprovisioning = statusChanges.findLast(blocksUser);
   // A kill can have several causes. A deactivation never expires, so it is the one to repeat.
