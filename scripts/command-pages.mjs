@@ -32,8 +32,8 @@ This page lists every command with its \`--help\` output. An option that many co
 program, and each command only names it. For the options of the servers, see [Configuration](configuration.md).
 
 A duration has a unit: \`ms\`, \`s\`, \`min\`, \`h\` or \`d\`. \`m\` means minutes too, but a command rejects it where you could mean months, and
-shows what to write. For an option that can last several months, that applies to \`1m\` to \`12m\`, \`18m\`, \`24m\` and \`36m\`, and for the
-retention of the audit log to any number up to 1,216. For an option that can last 30 days, it applies only to \`1m\`.
+shows what to write. That applies to each number of months that is likely for the option: \`1m\` for a session, \`1m\` to \`9m\` for a kill, and
+\`1m\` to \`12m\` for a key or a limit. Where several months are likely, \`12m\`, \`18m\`, \`24m\` and \`36m\` are rejected too.
 
 For shell completion, add \`eval "$(halo completion bash)"\` to \`~/.bashrc\`. For zsh, add \`eval "$(halo completion zsh)"\` to \`~/.zshrc\`, after
 \`compinit\`. For fish, add \`halo completion fish | source\` to \`config.fish\`.`;

@@ -12,7 +12,8 @@ t.test('the range of an option decides which numbers can be months', async (t) =
   for (const [days, rejected, accepted] of [
     [7, [], [0, 1, 6, 12]],
     [30, [1], [0, 2, 6, 12]],
-    [366, [1, 6, 12, 18, 24, 36], [0, 15, 30, 90]],
+    [270, [1, 5, 9, 12, 18, 24, 36], [10, 15, 30]],
+    [366, [1, 6, 10, 12, 18, 24, 36], [0, 15, 30, 90]],
     [36_500, [1, 15, 84, 1_216], [1_217]],
   ] as const) {
     const parse = (text: string): number => parseDurationMs('--x', text, upTo(days));

@@ -154,8 +154,8 @@ export function budgetsActor(
           findSubjects: (_, request, { storeTimeMs }) => reader.findSubjects(request, storeTimeMs),
           summaries: (_, _none, { storeTimeMs }) => reader.summaries(storeTimeMs),
           outdatedLimits: (_, _none, { storeTimeMs }) => reader.outdatedLimits(storeTimeMs),
-          overrides: async (_, { except }, { storeTimeMs }) => {
-            const scanned = [...known().values()].filter(({ name }) => !except.includes(name));
+          overrides: async (_, names, { storeTimeMs }) => {
+            const scanned = [...known().values()].filter(({ name }) => names.includes(name));
             const found = await Array.fromAsync(scanned, (one) =>
               overridesOf(store, one, storeTimeMs),
             );

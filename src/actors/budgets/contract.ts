@@ -233,6 +233,9 @@ export interface LimitWriter {
   removeLimit(request: AdminBudgetChange): Promise<SubjectInfo>;
 }
 
+/** A scan for overrides reads every subject of a budget, and there can be millions. */
+const SCAN_MS_MAX = 30_000;
+
 export type StoredOverride = Info<typeof storedOverride>;
 
 export type EffectiveLimits = Info<typeof effectiveLimits>;
@@ -359,13 +362,10 @@ export const budgets = actor(
       void,
       readonly { readonly budget: string; readonly names: readonly string[] }[]
     >(),
-    /**
-     * The overrides that matter if teams and budgets lose their names: see `override-scan.ts`. It
-     * skips the budgets in `except`.
-     */
-    overrides: read<{ readonly except: readonly string[] }, readonly StoredOverride[]>(),
+    /** The overrides of these budgets that matter if a name vanishes: see `override-scan.ts`. */
+    overrides: read<readonly string[], readonly StoredOverride[]>({ timeoutMs: SCAN_MS_MAX }),
     /** The restricting overrides whose team or budget the active policy does not have. */
-    leftoverOverrides: read<void, readonly StoredOverride[]>(),
+    leftoverOverrides: read<void, readonly StoredOverride[]>({ timeoutMs: SCAN_MS_MAX }),
     /** How many granted raises of this budget have not ended. */
     countRaises: read<string, number>(),
     /** The amounts of `budgets.yaml` that a recent change of period left as they were. */

@@ -13,6 +13,7 @@ const REUSE_MS_PER_FULL_PAGE = 250;
 
 export class Leftovers {
   private last: { known: KnownBudgets; untilMs: number; found: StoredOverride[] } | undefined;
+  private scanning: Promise<StoredOverride[]> | undefined;
 
   constructor(
     private readonly store: Documents,
@@ -21,8 +22,16 @@ export class Leftovers {
     private readonly pastBudgets: PastBudgets,
   ) {}
 
+  /** Concurrent calls share a scan, which can outlast several runs of the overview's checks. */
   async of(known: KnownBudgets, nowMs: number): Promise<StoredOverride[]> {
     if (this.last?.known === known && nowMs < this.last.untilMs) return this.last.found;
+    this.scanning ??= this.scan(known, nowMs).finally(() => {
+      this.scanning = undefined;
+    });
+    return this.scanning;
+  }
+
+  private async scan(known: KnownBudgets, nowMs: number): Promise<StoredOverride[]> {
     const teams = this.settings.of(teamsFile);
     const past = (await this.pastBudgets.before(this.settings.digest)).map(
       (budgets) => this.teamBudgets.under({ teams, budgets }).budgets,
@@ -64,5 +73,6 @@ async function leftoverOverrides(
       found.push(...overrides.filter(({ subject }) => !active.teams.has(subject)));
     }
   }
-  return found.filter(({ restricts }) => restricts);
+  // The overview has its own problem for the keys whose limits no budget enforces.
+  return found.filter(({ restricts, followsKey }) => restricts && !followsKey);
 }

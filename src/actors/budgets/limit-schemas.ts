@@ -49,4 +49,5 @@ export const storedOverride = fields({
   until: optional(time('When it ends.')),
   restricts: yesOrNo('Whether it is 0, or lower than the limit that the subject has without it.'),
   mayBeTeam: yesOrNo('Whether the budget can count by team.'),
+  followsKey: optional(yesOrNo('True if it moves with its API key to another budget for keys.')),
 });

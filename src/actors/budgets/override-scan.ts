@@ -1,6 +1,6 @@
 /**
- * Lists the overrides that restrict a subject. They are stored under the names of a budget and a
- * subject, so they stop applying if the budget or the subject's team loses its name.
+ * Lists the overrides that restrict a subject, and teams' raises. They are stored under the names
+ * of a budget and a subject, so they stop applying if the budget or the team loses its name.
  */
 import type { Store } from '#storage/store.js';
 import type { StoredOverride } from './contract.js';
@@ -10,7 +10,7 @@ import { UsageRow, usageKey } from './state.js';
 
 /** Documents per read. */
 const PAGE = 500;
-/** The most overrides of one budget. Any one of them rejects a change, so more add nothing. */
+/** The most overrides of one budget, which keeps a result within a few megabytes. */
 const LISTED_MAX = 10_000;
 
 export type Documents = Pick<Store, 'listDocuments'>;
@@ -43,11 +43,10 @@ export async function overridesOf(
 
 function inRow(budget: Budget, subject: string, body: string, nowMs: number): StoredOverride[] {
   const { name, unit, period, keys } = budget;
-  // An API key's own record carries its limits to another budget.
-  if (keys?.hasEnded(subject, nowMs) || keys?.carriesLimits(subject)) return [];
-  const applying = new UsageRow(subject, body, nowMs)
-    .overridesIn(budget)
-    .filter((one) => appliesIn(one, unit));
+  const row = new UsageRow(subject, body, nowMs);
+  // The limit with which a key was created cannot be removed, so it must not block a change.
+  if (keys?.hasEnded(subject, nowMs) || row.hasOnlyKeyLimit(budget)) return [];
+  const applying = row.overridesIn(budget).filter((one) => appliesIn(one, unit));
   return applying.map((stored) => {
     const { limit, untilMs } = converted(stored, period);
     return {
@@ -58,6 +57,7 @@ function inRow(budget: Budget, subject: string, body: string, nowMs: number): St
       ...(untilMs !== null && { untilMs }),
       restricts: limit === 0 || limit < defaultLimit(budget, subject, nowMs),
       mayBeTeam: mayCountTeams(budget),
+      ...(keys?.carriesLimits(subject) && { followsKey: true }),
     };
   });
 }

@@ -18,22 +18,14 @@ export interface PolicyHistory {
 /** Caches what it reads. The history's own limits bound the caches. */
 export class PastBudgets {
   private byDigest = new Map<string, Version>();
-  private reading: Promise<KnownBudgets[]> | undefined;
 
   constructor(
     private readonly store: Store,
     private readonly history: PolicyHistory,
   ) {}
 
-  /** The distinct versions that preceded a policy, newest first. Concurrent calls share a read. */
-  before(digest: string | undefined): Promise<KnownBudgets[]> {
-    this.reading ??= this.read(digest ?? '').finally(() => {
-      this.reading = undefined;
-    });
-    return this.reading;
-  }
-
-  private async read(active: string): Promise<KnownBudgets[]> {
+  /** The distinct versions that preceded a policy, newest first. */
+  async before(active = ''): Promise<KnownBudgets[]> {
     const digests = await this.history.acceptedDigests(this.store);
     const byText = new Map(this.byDigest.values().map((one) => [one.text, one]));
     const byDigest = new Map<string, Version>();

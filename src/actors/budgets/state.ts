@@ -102,7 +102,7 @@ export class UsageRow implements CountedRow {
     return this.counts.length === 0 && this.overrides.length === 0;
   }
 
-  /** The first override, for a budget that no longer has a definition. */
+  /** The outermost override as it is stored, in whatever unit and period. */
   get storedOverride(): StoredLimit | undefined {
     return this.overrides[0];
   }

@@ -10,6 +10,7 @@
  */
 import { Outbox } from '#delivery/outbox/outbox.js';
 import { type ForgeEnvironment, forgeDestination } from '#delivery/pull-requests/pull-requests.js';
+import { teamsFile } from '#policy/files/teams-file.js';
 import type { ActorDefinition } from '#runtime/actors/actor.js';
 import { describe } from '#runtime/failure.js';
 import { problemError } from '#runtime/problem.js';
@@ -68,7 +69,8 @@ export function editsActor(environment: EditsEnvironment): ActorDefinition {
               'The server has no --policy-dir.',
             );
           }
-          const plan = await editablePolicy.plan(change);
+          const teams = environment.settings.of(teamsFile).all.map(({ name }) => name);
+          const plan = await editablePolicy.plan(change, teams);
           return { ...plan, ...(await methodFor(plan.checked.file, editablePolicy, environment)) };
         },
         list: async () => {

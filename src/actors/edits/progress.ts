@@ -42,7 +42,7 @@ import {
 
 /** The server's policy directory. */
 export interface EditablePolicy {
-  plan(change: PolicyChange): Promise<EditPlan>;
+  plan(change: PolicyChange, activeTeams: readonly string[]): Promise<EditPlan>;
   /** The validation of the policy with this change, unless another plan has replaced it. */
   validationOf(change: CheckedChange): CheckedPolicy | undefined;
   /** Returns why the server cannot replace the file, or undefined if it can. */

@@ -45,7 +45,7 @@ const RETENTION_BOUNDS = { minMs: 60_000, maxMs: 90 * DAY_MS };
 const duration = (example: string): Struct<string, null> =>
   define<string>(`a duration such as ${example}`, (one) => {
     return (
-      (typeof one === 'string' && /^\d+(s|m|h|d)$/.test(one)) ||
+      (typeof one === 'string' && /^\d+(s|m|min|h|d)$/.test(one)) ||
       `must be a duration such as ${example}`
     );
   });

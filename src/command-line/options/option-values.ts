@@ -65,7 +65,7 @@ interface DurationBounds {
 
 const MONTH_DAYS = 30;
 /** Users count in these numbers of months, even where that exceeds an option's range. */
-const USUAL_MONTHS = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 18, 24, 36];
+const USUAL_MONTHS = [1, 2, 3, 4, 6, 9, 12, 18, 24, 36];
 
 /** Whether a user who types this number with the unit `m` may mean months. */
 function mayBeMonths(amount: number, { maxMs, likelyMaxMs = maxMs }: DurationBounds): boolean {

@@ -29,7 +29,7 @@ function apiOf({ subjects, gateways }: NonNullable<Case['server']>): Api {
     if (length === undefined) throw new ApiError(`${url} is not mocked`);
     return { items: Array.from({ length }, () => ({})) };
   };
-  return { send, call: async () => ({ teams: [], overrides: [] }) } as unknown as Api;
+  return { send, call: async () => ({ teams: [], budgets: [], overrides: [] }) } as unknown as Api;
 }
 
 async function check(t: Test, { budget = MONEY, setup, server }: Case) {

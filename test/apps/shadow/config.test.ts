@@ -34,6 +34,8 @@ t.test('defaults are applied, and key files are read as editors save them', asyn
     production: null,
     candidates: [{ name: 'small', sample: 1, timeoutMs: 60_000, outputLimit: 'max_tokens' }],
   });
+  writeFileSync(path, `${CONFIG}retention: 1min\n`);
+  matches(t, await readShadowConfig(path, () => undefined), { retentionMs: 60_000 });
 });
 
 t.test('prices come from the candidate or else from the price file', async (t) => {

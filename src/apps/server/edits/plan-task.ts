@@ -25,6 +25,8 @@ export interface PlanInput {
   readonly path: string;
   readonly files: readonly PolicyFile[];
   readonly change: PolicyChange;
+  /** The directory may lack one of these already, and the server then loads no edit. */
+  readonly activeTeams: readonly string[];
 }
 
 export interface PlannedEdit {
@@ -39,7 +41,8 @@ type Findings = Pick<EditPlan, 'errors' | 'notes'>;
 const LISTED_MAX = 20;
 
 /** Returns the plan, or a string that says why the file cannot take the change. */
-export async function planEdit({ path, files, change }: PlanInput): Promise<PlannedEdit | string> {
+export async function planEdit(input: PlanInput): Promise<PlannedEdit | string> {
+  const { path, files, change, activeTeams } = input;
   const edit = editOf(change);
   const { file, summary } = edit;
   const { text: original = '', fault } = files.find(({ name }) => name === file) ?? {};
@@ -63,7 +66,7 @@ export async function planEdit({ path, files, change }: PlanInput): Promise<Plan
     return checkedBefore;
   };
   const findings = [
-    issuesOf(after, before, file),
+    issuesOf(after, before, file, activeTeams),
     await testsOf(join(path, 'tests.yaml'), after, before),
   ];
   const patch = createTwoFilesPatch(
@@ -101,9 +104,13 @@ function issuesOf(
   { issues: found, ready }: CheckedPolicy,
   before: () => CheckedPolicy,
   edited: string,
+  activeTeams: readonly string[],
 ): Findings {
-  const ofRules = ready === undefined ? [] : ruleIssues(() => teamNamesOf(before().ready), ready);
-  const issues = [...found, ...withoutReported(ofRules, found)];
+  const namesBefore = () => {
+    const { listed, declared } = teamNamesOf(before().ready);
+    return { listed: [...listed, ...activeTeams], declared };
+  };
+  const ofRules = ready === undefined ? [] : ruleIssues(namesBefore, ready);
   const isNew = ({ file, message }: PolicyIssue): boolean =>
     !before().issues.some((one) => one.file === file && one.message === message);
   const textOf = (issue: PolicyIssue): string => {
@@ -112,7 +119,8 @@ function issuesOf(
     const where = file === edited && isNew(issue) ? '' : ` See line ${line} of ${file}.`;
     return sentenceOf(message) + where;
   };
-  const added = issues.filter((issue) => issue.severity === 'error' || isNew(issue)).map(asChecked);
+  const own = found.filter((issue) => issue.severity === 'error' || isNew(issue));
+  const added = [...own, ...withoutReported(ofRules, own)].map(asChecked);
   return {
     errors: added.filter(({ severity }) => severity === 'error').map(textOf),
     notes: added.filter(({ severity }) => severity !== 'error').map(textOf),

@@ -39,7 +39,7 @@ export class PolicyFiles implements EditablePolicy {
     private readonly clock: Clock,
   ) {}
 
-  async plan(change: PolicyChange): Promise<EditPlan> {
+  async plan(change: PolicyChange, activeTeams: readonly string[]): Promise<EditPlan> {
     const { path } = this;
     const [files, tests] = await Promise.all([
       readPolicyDirectory(path),
@@ -47,14 +47,19 @@ export class PolicyFiles implements EditablePolicy {
     ]).catch(({ message }: Error) => {
       throw rejected(message);
     });
-    const input = JSON.stringify([change, policyDigest(files), tests.toString('latin1')]);
+    const input = JSON.stringify([
+      change,
+      activeTeams,
+      policyDigest(files),
+      tests.toString('latin1'),
+    ]);
     if (this.last?.input === input) return this.last.plan;
     const deadline = new AbortController();
     const timer = this.clock.schedule(() => deadline.abort(), EDIT_DEADLINE_MS);
     const planned = await this.pool
       .run<PlannedEdit | string>(
         'planEdit',
-        { path, files, change } satisfies PlanInput,
+        { path, files, change, activeTeams } satisfies PlanInput,
         deadline.signal,
       )
       .finally(() => timer.cancel());

@@ -5,7 +5,9 @@
 import { optional } from 'superstruct';
 import { agents } from '#actors/agents/contract.js';
 import { budgets } from '#actors/budgets/contract.js';
+import { mayCountTeams } from '#actors/budgets/override-scan.js';
 import { budgetProblems } from '#actors/budgets/problems.js';
+import { budgetsFile } from '#actors/budgets/settings.js';
 import { unmatchedKills } from '#actors/kill-list/schemas.js';
 import { defineRoute } from '#http/routes/route.js';
 import { fields, name } from '#http/schema/schema.js';
@@ -99,18 +101,25 @@ const listOverriddenNames = defineRoute({
   method: 'GET',
   path: '/api/v1/names/overrides',
   callers: ['viewer'],
+  query: fields({
+    budget: optional(name('The budget to search. Default: those that can count by team.')),
+  }),
   answers: [
     {
       status: 200,
       description:
-        'The active teams, the restricting overrides, and all of budgets with `per: team`.',
+        'The active teams and budgets, and up to 10,000 restricting overrides of each searched ' +
+        'budget. With `per: team`, raises are listed too.',
       body: overriddenNames,
     },
   ],
   problems: [budgetProblems.budgets_awaited],
-  handle: async (_, { ask, settings }) => {
-    const overrides = await ask(budgets).overrides({ except: [] });
-    return { status: 200, info: { teams: settings.of(teamsFile).all, overrides } };
+  handle: async ({ query }, { ask, settings }) => {
+    const all = [...settings.of(budgetsFile).values()];
+    const searched = query.budget ?? all.filter(mayCountTeams).map((one) => one.name);
+    const overrides = await ask(budgets).overrides([searched].flat());
+    const teams = settings.of(teamsFile).all;
+    return { status: 200, info: { teams, budgets: all.map((one) => one.name), overrides } };
   },
 });
 

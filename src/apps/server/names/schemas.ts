@@ -29,5 +29,6 @@ export const overriddenNames = fields({
       agents: array(string()),
     }),
   ),
+  budgets: array(string()),
   overrides: array(storedOverride),
 });

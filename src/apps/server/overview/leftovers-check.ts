@@ -1,7 +1,7 @@
 /** The overview's problems about overrides that restrict no one, because a name has vanished. */
 import { budgets, type StoredOverride } from '#actors/budgets/contract.js';
 import { budgetsFile } from '#actors/budgets/settings.js';
-import { overridesText, removeCommand } from '../policy/vanished-names.js';
+import { overridesText, removeCommand } from '../policy/override-text.js';
 import type { OverviewContext } from './context.js';
 import type { Problem } from './problem-codes.js';
 

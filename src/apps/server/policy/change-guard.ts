@@ -42,10 +42,9 @@ export async function storedOverrideIssues(
   next: SettingsByFile,
 ): Promise<PolicyIssue[]> {
   const losesTeam = teamsMissing(teamsIn(active), teamsIn(next)).length > 0;
-  const all = [...budgetsIn(active).values()];
-  const except = all
-    .filter((one) => budgetsIn(next).has(one.name) && !(losesTeam && mayCountTeams(one)))
+  const affected = [...budgetsIn(active).values()]
+    .filter((one) => !budgetsIn(next).has(one.name) || (losesTeam && mayCountTeams(one)))
     .map(({ name }) => name);
-  if (except.length === all.length) return [];
-  return overrideIssues(teamsIn(active), next, await ask(budgets).overrides({ except }));
+  if (affected.length === 0) return [];
+  return overrideIssues(teamsIn(active), next, await ask(budgets).overrides(affected));
 }

@@ -7,7 +7,8 @@
 import type { PolicySource, WrittenPolicy } from '#actors/decisions/policy-source.js';
 import { newEngine, openPolicy, type Policy, type PolicyOutcome } from '#policy/policy.js';
 import { type CheckedPolicy, uncheckedPolicy } from '#policy/validation/check-policy.js';
-import type { PolicyIssue } from '#policy/validation/issue.js';
+import { fileIssue, type PolicyIssue } from '#policy/validation/issue.js';
+import { describe } from '#runtime/failure.js';
 import { type Log, silentLog } from '#runtime/log/log.js';
 import { programFile } from '#runtime/program-file.js';
 import { type CpuPool, openCpuPool } from '#runtime/threads/cpu-pool.js';
@@ -46,6 +47,14 @@ export const CHECK_RETRY_MS = 60_000;
  */
 const GUARD_RETRY_MS = 1_000;
 const GUARD_PAUSE_FACTOR = 10;
+
+const UNCHECKED: PolicyIssue = {
+  ...fileIssue(
+    '.',
+    'a team or a budget is gone, and the change waits until its overrides can be read',
+  ),
+  code: 'name_vanished',
+};
 
 /** Undefined if the files changed while they were read. An `Error` if it could not run. */
 type Validation = CheckedPolicy | Error | undefined;
@@ -252,13 +261,13 @@ export class PolicyWatch implements PolicySource {
     if (checked.ready === undefined) return openPolicy(checked);
     const startMs = this.clock.monotonicMs();
     const found = await this.guardErrors(checked);
-    if (found?.length !== 0) {
+    if (found.length > 0) {
       const endMs = this.clock.monotonicMs();
-      const pauseMs = found === undefined ? 0 : (endMs - startMs) * GUARD_PAUSE_FACTOR;
-      const reported = this.held?.errors ?? '';
-      const errors = found === undefined ? reported : JSON.stringify(found);
-      this.held = { checked, errors, retryAtMs: endMs + Math.max(GUARD_RETRY_MS, pauseMs) };
-      if (found === undefined || errors === reported) return undefined;
+      const pauseMs = Math.max(GUARD_RETRY_MS, (endMs - startMs) * GUARD_PAUSE_FACTOR);
+      const reported = this.held?.errors;
+      const errors = JSON.stringify(found);
+      this.held = { checked, errors, retryAtMs: endMs + Math.min(pauseMs, CHECK_RETRY_MS) };
+      if (errors === reported) return undefined;
       // The warnings are left out, because the overview would take them for the active policy's.
       return { policy: undefined, digest: checked.digest, issues: found };
     }
@@ -271,16 +280,13 @@ export class PolicyWatch implements PolicySource {
     return outcome;
   }
 
-  /** Undefined if the guard could not decide. A server without a policy accepts any valid one. */
-  private async guardErrors(checked: CheckedPolicy): Promise<PolicyIssue[] | undefined> {
+  /** A server without a policy accepts any valid one. A guard that fails rejects it for now. */
+  private async guardErrors(checked: CheckedPolicy): Promise<PolicyIssue[]> {
     try {
       return this.active === undefined ? [] : await this.guard(this.active, checked);
     } catch (error) {
-      if (this.held === undefined) {
-        const message = 'The new policy waits until its effect on overrides can be checked.';
-        this.log.warn({ error: String(error) }, message);
-      }
-      return undefined;
+      this.log.warn({ error: describe(error) }, 'The overrides of a new policy could not be read.');
+      return [UNCHECKED];
     }
   }
 

@@ -4,16 +4,15 @@
  * `halo policy sync` share it. See docs/internals/adr/0091-vanishing-names.md.
  */
 import type { StoredOverride } from '#actors/budgets/contract.js';
+import { budgetOfKey } from '#actors/budgets/key-subjects.js';
 import { budgetsFile } from '#actors/budgets/settings.js';
 import type { KnownBudgets } from '#actors/budgets/subjects.js';
-import { shellWord } from '#command-line/program/shell-word.js';
 import type { SettingsByFile } from '#policy/files/settings-file.js';
 import { type Members, type Teams, teamsFile } from '#policy/files/teams-file.js';
 import type { ReadyPolicy } from '#policy/validation/check-policy.js';
 import { fileIssue, type PolicyIssue } from '#policy/validation/issue.js';
 import { TEAM_ADVICE } from '#policy/validation/vacuous.js';
-import { dollarsText } from '#runtime/text/dollars.js';
-import { shortList } from '#runtime/text/short-list.js';
+import { overrideAmount, overridesText, removeCommand, setCommands } from './override-text.js';
 
 export type NamedTeam = Members & { readonly name: string };
 
@@ -23,9 +22,8 @@ export interface TeamNames {
   readonly declared: readonly string[];
 }
 
-/** The most issues of each kind, and the most overrides in a message. The rest show up later. */
+/** The most issues of each kind. The rest show up later. */
 const ISSUES_MAX = 20;
-const NAMED_MAX = 10;
 
 export function teamsIn(settings: SettingsByFile): readonly NamedTeam[] {
   return ((settings[teamsFile.name] as Teams | undefined) ?? teamsFile.absent).all;
@@ -91,8 +89,10 @@ export function overrideIssues(
   overrides: readonly StoredOverride[],
 ): PolicyIssue[] {
   const keptBudgets = budgetsIn(after);
+  const limitsKeys = budgetOfKey(keptBudgets.values()) !== undefined;
   const ofRemoved = overrides.filter(
-    ({ budget, restricts }) => restricts && !keptBudgets.has(budget),
+    ({ budget, restricts, followsKey }) =>
+      restricts && !keptBudgets.has(budget) && !(followsKey && limitsKeys),
   );
   const byTeam = Map.groupBy(
     overrides.filter(({ budget, mayBeTeam }) => mayBeTeam && keptBudgets.has(budget)),
@@ -147,43 +147,6 @@ function budgetIssue(overrides: readonly StoredOverride[]): PolicyIssue {
       `with ${set} and then \`${removeCommand(first)}\`. ` +
       'To remove the budget on purpose, run only that last command for each',
   );
-}
-
-/** Such as `ann to $0.00, bob to $5.00 until 2027-01-31T12:00:00.000Z and 3 more`. */
-export function overridesText(overrides: readonly StoredOverride[]): string {
-  const first = overrides
-    .slice(0, NAMED_MAX)
-    .map((one) => `${one.subject} to ${overrideAmount(one)}`);
-  return shortList(first, NAMED_MAX, overrides.length);
-}
-
-function overrideAmount({ limit, unit, untilMs }: StoredOverride): string {
-  const amount = unit === 'microusd' ? dollarsText(limit) : `${limit} ${unit}`;
-  return untilMs === undefined ? amount : `${amount} until ${new Date(untilMs).toISOString()}`;
-}
-
-/** The commands that repeat one subject's overrides. A later one hides the earlier ones. */
-function setCommands(
-  overrides: readonly StoredOverride[],
-  renamed: Partial<StoredOverride>,
-  ...options: string[]
-): string {
-  const commands = overrides.toReversed().map((one) => {
-    const { budget, subject, limit, unit, untilMs } = { ...one, ...renamed };
-    const amount = unit === 'microusd' ? dollarsText(limit).replaceAll(',', '') : String(limit);
-    const until = untilMs === undefined ? [] : ['--until', new Date(untilMs).toISOString()];
-    const words = [budget, subject, amount, ...until, '--reason', 'Renamed', ...options];
-    return `\`${limitCommand(...words)}\``;
-  });
-  return commands.join(', ');
-}
-
-export function removeCommand({ budget, subject }: StoredOverride): string {
-  return limitCommand(budget, subject, '--remove');
-}
-
-function limitCommand(...words: string[]): string {
-  return `halo budget limit ${words.map(shellWord).join(' ')}`;
 }
 
 function vanished(file: string, message: string): PolicyIssue {

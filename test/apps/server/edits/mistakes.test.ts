@@ -14,7 +14,7 @@ forbid (principal in Team::"missing", action, resource);`,
     'budgets:\n  - {name: spend, per: user, unit: microusd, period: day, limit: 200}\n',
 });
 async function plan(change: PolicyChange) {
-  const planned = await planEdit({ path, files, change });
+  const planned = await planEdit({ path, files, change, activeTeams: [] });
   return typeof planned === 'string' ? planned : planned.plan;
 }
 

@@ -79,6 +79,9 @@ t.test('a team is renamed together with the rule that restricts it', async (t) =
   matches(t, await check(), { exitCode: 1, out: /change its name in this rule too.*1 error\n$/s });
   await untilRejected(/the team contractors is gone/);
   t.strictSame((await get('limits?user=bob')).teams, ['contractors']);
+  const change = { role: { action: 'grant', role: 'viewer', kind: 'user', name: 'ann' } };
+  const preview = await server.admin('POST', '/api/v1/policy/edits/preview', { change });
+  matches(t, preview.json, { errors: [/contractors is gone/] }, 'no edit would be loaded');
   edit('own.cedar', 'contractors', 'partners');
   matches(t, await load(), { exitCode: 0 });
 });
@@ -133,6 +136,13 @@ t.test('raises and the limits of API keys block nothing', async (t) => {
   matches(t, await load(), { exitCode: 0 });
   t.equal((await get(`budgets/jobs?explain=${key.json.id}`)).limit, 0);
   t.strictSame(await problems('override_orphaned'), []);
+});
+
+t.test('a key’s override needs a budget to which it can move', async (t) => {
+  await setLimit('jobs', (await get('api-keys')).items[0].id, 0, '2999-01-01T00:00:00Z');
+  edit('budgets.yaml', 'name: jobs, per: key', 'name: tasks, per: device');
+  matches(t, await check(), { exitCode: 1, out: /the budget jobs is gone, .* key_\S+ to \$0/ });
+  edit('budgets.yaml', 'name: tasks, per: device', 'name: jobs, per: key');
 });
 
 t.test('renames while the server was down load, and are critical until resolved', async (t) => {

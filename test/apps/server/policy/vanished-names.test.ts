@@ -148,7 +148,8 @@ t.test('a watch repeats its verdict until the cause is gone', async (t) => {
   matches(t, rejected?.issues, [{ code: 'name_vanished' }]);
   t.equal(await poll(), undefined, 'the same rejection is reported once');
   stored = new Error('storage is unavailable');
-  t.equal(await poll(), undefined, 'a failed read accepts nothing');
+  const waiting = { policy: undefined, issues: [{ message: /waits until its overrides/ }] };
+  matches(t, await poll(), waiting, 'a failed read accepts nothing, and is reported');
   stored = [override('green')];
   t.ok((await poll())?.policy, 'the override has moved');
 
