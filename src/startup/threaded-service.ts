@@ -42,7 +42,7 @@ export interface ReadinessHooks {
   /** Reasons why the program cannot serve, other than storage. */
   problems(): Promise<readonly string[]>;
   /** Passes the result of each check to the HTTP threads. */
-  publish(readiness: Readiness): Promise<void>;
+  publish(readiness: Readiness, facts: ReadyFacts): Promise<void>;
   /** Called once, when the program first becomes ready, or would be but for a full disk. */
   onReady(facts: ReadyFacts): void;
 }
@@ -152,7 +152,7 @@ export abstract class ThreadedService<
   protected watchReadiness(facts: ReadyFacts, hooks: ReadinessHooks): void {
     let isAnnounced = false;
     const onCheck = async (readiness: Readiness): Promise<void> => {
-      await hooks.publish(readiness);
+      await hooks.publish(readiness, facts);
       // A server on a full disk is not ready, but operators must find it to send it a kill.
       const isOnlyFull = readiness.condition === 'disk_full' && readiness.reasons.length === 1;
       if (isAnnounced || !(readiness.ready || isOnlyFull)) return;

@@ -27,7 +27,13 @@ import { streamActor } from '#storage/writes/actors.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
 import { groupsView } from '../directory/views/user-groups.js';
 import { GATEWAYS_STREAM, GatewaysState, requireLiveGateway } from '../gateways/views/state.js';
-import { adjustUse, endHidingOverrides, removeLimit, setLimit } from './admin/limits.js';
+import {
+  adjustUse,
+  endHidingOverrides,
+  leftoverSubjects,
+  removeLimit,
+  setLimit,
+} from './admin/limits.js';
 import { listHolds, releaseAsAdmin } from './admin/open-holds.js';
 import { purgeCounters } from './admin/purge.js';
 import { AMOUNT_PERIODS, AmountPeriods } from './amount-periods.js';
@@ -96,7 +102,13 @@ const WRITES: Writes<typeof budgets, Draft, KnownBudgets> = {
     },
   },
   setLimit: { rows: subjectRow, decide: withWriter(setLimit) },
-  removeLimit: { rows: subjectRow, decide: withWriter(removeLimit) },
+  removeLimit: {
+    rows: (request, known) =>
+      known.has(request.budget)
+        ? subjectRow(request, known)
+        : leftoverSubjects(request).map((subject) => usageKey(request.budget, subject)),
+    decide: withWriter(removeLimit),
+  },
   adjust: { rows: subjectRow, decide: withWriter(adjustUse) },
 };
 

@@ -13,6 +13,12 @@ export function policyFacts(actors: Actors): PolicyFacts | undefined {
   return facts !== undefined && 'configured' in facts ? facts : undefined;
 }
 
+/** Whether the replica has no policy, because its directory is invalid. */
+export function hasRejectedFirstPolicy(actors: Actors): boolean {
+  const facts = policyFacts(actors);
+  return facts?.digest === null && facts.issues.some(({ severity }) => severity === 'error');
+}
+
 /** Returns why the replica is not ready: with a policy directory, it needs a valid policy. */
 export function policyProblems(actors: Actors): string[] {
   const facts = policyFacts(actors);

@@ -10,7 +10,7 @@
 import { existsSync } from 'node:fs';
 import { auditChainer } from '#actors/audit-chain/contract.js';
 import { auditFacts, evidenceProblems, verificationStatus } from '#actors/audit-chain/metrics.js';
-import { policyFacts, policyProblems } from '#actors/decisions/metrics.js';
+import { hasRejectedFirstPolicy, policyFacts, policyProblems } from '#actors/decisions/metrics.js';
 import { leader, type Provisions } from '#actors/leader/contract.js';
 import { leaderStatus } from '#actors/leader/metrics.js';
 import { announceDevServer } from '#command-line/api/local-server.js';
@@ -293,7 +293,7 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
           ...evidenceProblems(actors),
         ];
       },
-      publish: async (readiness) => {
+      publish: async (readiness, facts) => {
         const { known } = this.tokens;
         void this.tokenAuditor?.recordChanges(this.tokens.loaded.adminTokens);
         const status = this.statusOf(this.actors);
@@ -303,6 +303,7 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
         const isOnlyBusy =
           !readiness.ready && readiness.reasons.every((one) => lateThreads.includes(one));
         await this.updateHttpThreads({ readiness: { ...readiness, isOnlyBusy }, status, ...known });
+        if (hasRejectedFirstPolicy(this.actors)) await this.onPolicyRejected?.(facts);
       },
       onReady: (facts) => {
         this.onReady(facts);
@@ -368,6 +369,9 @@ export class Server extends ThreadedService<ServeOptions, FrontControl> {
   protected async moreMetrics(): Promise<MetricsSnapshot['others']> {
     return [];
   }
+
+  /** Called with each check of readiness, while an invalid directory leaves it without a policy. */
+  protected onPolicyRejected?(facts: ReadyFacts): Promise<void>;
 
   protected onReady(facts: ReadyFacts): void {
     const { options, version } = this;

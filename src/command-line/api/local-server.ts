@@ -9,7 +9,7 @@ export const ENVIRONMENT_FILE = 'server.env';
 export const GATEWAY_FILE = 'gateway.yaml';
 /**
  * The file in which `halo up` announces itself, relative to the setup's directory. It exists from
- * when the server is ready until it has drained.
+ * when the server is ready, or has rejected its first policy, until it has drained.
  */
 export const RUNNING_FILE = 'data/up.json';
 
@@ -21,7 +21,8 @@ const DEV_RUNNING_NAME = 'server.json';
 export interface LocalServer {
   readonly pid: number;
   readonly url: string;
-  readonly gatewayUrl: string;
+  /** Absent until the server is ready. */
+  readonly gatewayUrl?: string;
   readonly adminTokenFile: string;
   /** The first administrator in `roles.yaml`. */
   readonly user?: string | undefined;

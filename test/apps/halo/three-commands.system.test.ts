@@ -195,13 +195,20 @@ t.test('an added MCP server is verified, configured, printed and undone', async 
   t.strictSame([claudeSettings(), JSON.parse(setup.read('.claude.json'))], [{}, {}]);
 });
 
-t.test('a restart keeps the gateway and the spend', async (t) => {
+t.test('a restart keeps the gateway and the spend, and waits for a valid policy', async (t) => {
   const before = await setup.spent();
   t.equal(await outcome(NEW_MODEL), '200');
   t.equal(await setup.stop(), 0);
   t.notOk(['ready.json', 'halos/data/up.json'].some((one) => existsSync(join(setup.home, one))));
   const gatewayToken = setup.read('halos/secrets/gateway-token');
-  await setup.up(ports);
+  const broken = join(setup.home, 'halos/policy/broken.cedar');
+  writeFileSync(broken, 'permit (');
+  const starting = setup.up(ports);
+  await setup.printed(/The policy is invalid/);
+  matches(t, await setup.run('halo', 'status'), { code: 1, out: /broken\.cedar/ });
+  t.match(await setup.must('halo', 'kill', 'list'), /claude-a/);
+  rmSync(broken);
+  await starting;
   t.equal(await setup.spent(), before + 120);
   t.equal(setup.read('halos/secrets/gateway-token'), gatewayToken);
   t.equal((await setup.admin('GET', '/gateways')).items.length, 1);

@@ -4,6 +4,7 @@
  */
 
 import { httpProblems } from '#http/problems/problems.js';
+import { canonicalUser } from '#policy/request/user-name.js';
 import { problemError } from '#runtime/problem.js';
 import { eventTime, SERVER } from '#storage/writes/audit-event-kinds.js';
 import type { OrderedWrite } from '#storage/writes/idempotency.js';
@@ -123,6 +124,11 @@ export function removeLimit(
   return writer.use(budget, subject).info();
 }
 
+/** A subject as typed, and as a user's name, because the budget may have counted users. */
+export function leftoverSubjects({ subject }: BudgetSubject): string[] {
+  return [...new Set([subject, canonicalUser(subject)])];
+}
+
 /**
  * Removes a subject's overrides from a budget that the policy no longer has. Returns undefined if
  * there are none.
@@ -131,10 +137,11 @@ function removeLeftover(
   writer: BudgetWriter,
   request: Parameters<typeof removeLimit>[1],
 ): SubjectInfo | undefined {
-  const { budget, subject, by } = request;
-  const row = writer.row(budget, subject);
-  const removed = row.storedOverride;
-  if (removed === undefined) return undefined;
+  const { budget, by } = request;
+  const rows = leftoverSubjects(request).map((one) => writer.row(budget, one));
+  const row = rows.find(({ storedOverride }) => storedOverride !== undefined);
+  if (row?.storedOverride === undefined) return undefined;
+  const { subject, storedOverride: removed } = row;
   // The override would apply again if the budget returned.
   requireInOrder(writer.unit, request);
   writer.unit.evidence.record({

@@ -53,6 +53,8 @@ const SAVED_POLICY_FILE = 'data/checked-policy';
 const GATEWAY_YOUNG_GENERATION_MIB = 24;
 const DISK_FULL_WARNING =
   'halo: warning: The disk is full. Only kills, revocations and retention work.\n';
+const POLICY_REJECTED =
+  'halo: The policy is invalid. Halos starts once it is corrected. See `halo status`.\n';
 
 /** Runs until a signal or a fatal fault; resolves with the exit code. */
 export async function runUp(
@@ -138,7 +140,7 @@ class UpServer extends Server {
   private worker: Worker | undefined;
   /** The gateway's control interface, while its thread is alive. */
   private gateway: Remote<GatewayControl> | undefined;
-  private readonly readyFiles: string[] = [];
+  private readonly readyFiles = new Set<string>();
   private isStopping = false;
 
   constructor(
@@ -164,16 +166,25 @@ class UpServer extends Server {
   override async stop(): Promise<void> {
     this.isStopping = true;
     const running = join(this.up.directory, RUNNING_FILE);
-    await Promise.all(this.readyFiles.filter((path) => path !== running).map(removeReadyFile));
+    await Promise.all([...this.readyFiles].filter((path) => path !== running).map(removeReadyFile));
     await this.gateway?.stop();
     // Responses can run for minutes, and until then `halo kill` must find the server.
-    if (this.readyFiles.includes(running)) await removeReadyFile(running);
+    if (this.readyFiles.has(running)) await removeReadyFile(running);
     await this.worker?.terminate();
     await super.stop();
   }
 
   protected override async moreMetrics(): Promise<readonly MetricFamily[]> {
     return (await this.gateway?.metrics()) ?? [];
+  }
+
+  /** Lets `halo status` and `halo kill` find a server that cannot become ready. */
+  protected override async onPolicyRejected(facts: ReadyFacts): Promise<void> {
+    if (this.isStopping || this.readyFiles.size > 0) return;
+    const adminTokenFile = resolve(this.options.adminTokenFile);
+    const local = { ...facts, url: reachableUrl(facts.url), adminTokenFile };
+    await this.writeReadyFiles(local, null);
+    this.console.err(POLICY_REJECTED);
   }
 
   protected override onReady(facts: ReadyFacts): void {
@@ -206,25 +217,27 @@ class UpServer extends Server {
     this.gateway = wrap<GatewayControl>(nodeEndpoint(worker));
     const gatewayUrl = reachableUrl(await this.gateway.start());
     const user = await firstAdministrator(options.policyDir);
-    const ready: ReadyFacts & LocalServer = { ...facts, gatewayUrl, adminTokenFile, user };
+    const ready = { ...facts, gatewayUrl, adminTokenFile, user };
     // A link is a secret, so it must not end up in a log.
     const wantsLink = isatty(1) && options.modules.signIn.allowsLinks && user !== undefined;
     const link = wantsLink ? await signInLink(api, user) : undefined;
     const warnings = await unmatchedNamesText(api);
     const reserve = await this.storage?.reserve?.status();
     if (this.isStopping) return;
-    await this.writeReadyFiles(ready);
+    await this.writeReadyFiles(ready, up.readyFile);
     const { config, console } = this;
     if (reserve?.isDiskFull) console.err(DISK_FULL_WARNING);
     console.out(bannerText({ up, config, ready, link }));
     if (warnings !== '') console.err(warnings);
   }
 
-  private async writeReadyFiles(ready: ReadyFacts): Promise<void> {
-    const { directory, readyFile } = this.up;
-    const running = join(directory, RUNNING_FILE);
+  private async writeReadyFiles(
+    ready: ReadyFacts & LocalServer,
+    readyFile: string | null,
+  ): Promise<void> {
+    const running = join(this.up.directory, RUNNING_FILE);
     for (const path of readyFile === null ? [running] : [running, readyFile]) {
-      this.readyFiles.push(path);
+      this.readyFiles.add(path);
       const write = async (): Promise<void> => {
         if (path === running) await mkdir(dirname(running), { recursive: true });
         await writeReadyFile(path, ready);

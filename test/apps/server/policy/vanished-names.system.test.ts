@@ -165,6 +165,6 @@ t.test('renames while the server was down load, and are critical until resolved'
     reason: 'A test.',
   });
   matches(t, edited.json, { inEffect: true }, 'an unrelated edit loads');
-  for (const { nextStep } of found) await commandsIn(nextStep)[0]?.();
+  for (const { nextStep } of found) await commandsIn(nextStep.replace(' sam ', ' Sam '))[0]?.();
   t.strictSame(await problems('override_orphaned'), []);
 });
