@@ -1,10 +1,14 @@
-import type { VNode } from 'preact';
+import type { ComponentProps, VNode } from 'preact';
 import type { Budget } from '../../api/types.js';
 import { ActionButton } from '../../components/action.js';
+import { lazyCard } from '../../lazy-card.js';
 import { revokeToken } from '../agents/actions.js';
 import { keyHref } from '../api-keys/feature.js';
 import { killOfUnknownKind } from '../kill-list/actions.js';
-import { KillToggle } from '../kill-list/toggle.js';
+import type { KillToggle } from '../kill-list/toggle.js';
+
+const LazyKillToggle = lazyCard<ComponentProps<typeof KillToggle>>('kill-list', 'KillToggle');
+
 import { subjectKind } from './subject-kind.js';
 
 interface Props {
@@ -28,7 +32,7 @@ export function StopSubject({ budget, subject }: Props): VNode | null {
       </a>
     );
   }
-  if (kind !== undefined) return <KillToggle kind={kind} id={subject} />;
+  if (kind !== undefined) return <LazyKillToggle kind={kind} id={subject} />;
   return (
     <ActionButton needs="admin" action={killOfUnknownKind(subject)}>
       Kill subject

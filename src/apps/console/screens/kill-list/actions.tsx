@@ -1,15 +1,13 @@
-/** The dialogs that add a kill, which blocks a target on every gateway, and that lift one. */
+/** The dialogs that add a kill, which blocks a target on every gateway. */
 
-import { causeToLift } from '#actors/kill-list/cause-text.js';
 import type { ResponseOf } from '#client/api/operations.js';
 import { api } from '../../api/client.js';
 import { type Action, type Field, REASON, type Values } from '../../components/action.js';
 import { sentenceCase } from '../../text/format.js';
 import { resolveDevice } from '../devices/names.js';
 import { Acknowledgments } from './acknowledgments.js';
-import { type Lifted, LiftHeadline, liftEffect } from './causes.js';
 import { EarlierKillNotice } from './earlier-kill.js';
-import { type KillList, KillPreview, SUGGESTIONS, type Target } from './preview.js';
+import { KillPreview, SUGGESTIONS, type Target } from './preview.js';
 import { KillHeadline } from './unmatched.js';
 
 const KINDS = [
@@ -114,28 +112,5 @@ export function killOfUnknownKind(id: string): Action<Killed> {
     title: 'Kill this subject',
     target: [id],
     fields: [kindField, REASON, DURATION],
-  };
-}
-
-/**
- * Returns the action that lifts a kill. `seen` is the list that the user saw, and the lift fails if
- * the target's kill has changed since.
- */
-export function lift({ kind, id }: Target, seen: KillList, name = id): Action<Lifted> {
-  const entry = seen.entries.find((one) => one.kind === kind && one.id === id);
-  const cause = causeToLift(entry);
-  return {
-    title: 'Lift this kill',
-    verb: 'Lift',
-    target: [name, kindLabel(kind)],
-    effect: liftEffect(entry),
-    request: () =>
-      api('DELETE /api/v1/kill-list/{kind}/{id}', {
-        path: { kind, id },
-        query: { cause, seen: `${seen.epoch}.${seen.version}` },
-      }),
-    done: `Lifted ${cause ? 'one cause of ' : ''}the kill of ${kind} ${name}`,
-    headline: (lifted, message) => <LiftHeadline lifted={lifted} message={message} />,
-    result: (lifted) => <Acknowledgments of={lifted} />,
   };
 }

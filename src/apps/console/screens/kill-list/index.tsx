@@ -26,6 +26,9 @@ import { EFFECTS, type KillList, type Target, useKillEntry } from './preview.js'
 import { KillToggle, LiftButton } from './toggle.js';
 import { UnmatchedMark, UnmatchedNotice } from './unmatched.js';
 
+export { StillBlocked } from './causes.js';
+export { KillToggle };
+
 function TargetName({ entry: { kind, id } }: { readonly entry: KillEntry }): VNode {
   const device = useDevice({ kind, id });
   return (

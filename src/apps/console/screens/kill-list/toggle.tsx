@@ -5,7 +5,8 @@ import { api } from '../../api/client.js';
 import { useResource } from '../../api/resource.js';
 import { ActionButton } from '../../components/action.js';
 import type { Parent } from '../../components/layout.js';
-import { kill, lift } from './actions.js';
+import { kill } from './actions.js';
+import { lift } from './lift-action.js';
 import { type Target, useKillEntry } from './preview.js';
 
 type NamedTarget = Target & { readonly name?: string | undefined };
