@@ -77,6 +77,10 @@ export abstract class BaseRequest implements HttpRequest, BodySource {
     this.abortHandler = handler;
   }
 
+  hasClientClosed(): boolean {
+    return this.isAborted;
+  }
+
   send(response: CompleteResponse, requestId: string, onSent?: () => void): void {
     if (!this.beginAnswer()) return;
     this.onSent = onSent;

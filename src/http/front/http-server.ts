@@ -33,6 +33,8 @@ export interface HttpRequest {
    * the route's handler returns, because an earlier end is not reported.
    */
   onAbort(handler: () => void): void;
+  /** Whether the client has closed its side. It may have gone, or may still read the response. */
+  hasClientClosed(): boolean;
 
   /**
    * Sends a whole response, or only its head for a HEAD request. `onSent` runs when the operating

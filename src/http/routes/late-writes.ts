@@ -23,7 +23,8 @@ export async function askInTime(
   if (hasVersion(route, exchange)) return ask;
   // A close that arrived together with the request is read in the event loop's next iteration.
   await new Promise<void>((resolve) => clock.afterTurn(() => clock.afterTurn(resolve)));
-  const isLate = () => exchange.hasEnded || stalls?.mayHaveWaited(exchange.startedMs) === true;
+  const isLate = () =>
+    exchange.request.hasClientClosed() || stalls?.mayHaveWaited(exchange.startedMs) === true;
   if (route.fencing === 'mixed') {
     return wrapCallerWrites(ask, (payload, write) =>
       write(isLate() ? { ...payload, isLate: true } : payload),

@@ -54,6 +54,11 @@ export class PortableRequest extends BaseRequest {
     return this.isAborted ? NO_ADDRESS : this.connection.address;
   }
 
+  /** This front end still responds after a client's close, so that alone aborts no request. */
+  override hasClientClosed(): boolean {
+    return this.isAborted || this.connection.socket.readableEnded;
+  }
+
   pauseInput(): void {
     this.response.req.pause();
   }
