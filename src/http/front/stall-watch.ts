@@ -7,6 +7,7 @@ import { type Clock, repeat, type Timer } from '#runtime/time/clock.js';
 
 /** Longer than a busy machine delays a thread, and shorter than a client takes to give up twice. */
 export const STALL_MS = 3_000;
+/** After a stall, healthy grants are rejected for at least one tick, so a tick is short. */
 const TICK_MS = 500;
 /** A thread that is never idle has read its backlog after this long too. */
 export const BACKLOG_MS_MAX = 10_000;
