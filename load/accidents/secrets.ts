@@ -8,7 +8,7 @@ import { lstatSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { SecretWatch } from '#apps/gateway/findings/secret-watch.js';
 import { JsonObject } from '#apps/gateway/http/json-object.js';
-import { findCredentials } from '#audit/masking/credentials.js';
+import { findCredentials } from '#secrets/credentials.js';
 import { requestTails } from '../data/conversation.js';
 
 const TEXT_FILE = /\.(?:[cm]?[jt]s|py|pm|go|h|sh|md|rst|txt|json|ya?ml|toml|conf|html|xml)$/;

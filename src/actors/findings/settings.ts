@@ -1,7 +1,7 @@
 /** `secret-formats.yaml`: a company's own formats of secrets, for hiding, notices and masking. */
 import { array, enums, integer, object, refine, size, string } from 'superstruct';
-import { ALPHABETS, type OwnFormat } from '#audit/masking/own-formats.js';
 import type { SettingsFile } from '#policy/files/settings-file.js';
+import { ALPHABETS, type OwnFormat } from '#secrets/own-formats.js';
 
 /** Each format costs one more search of every text. */
 const FORMATS_MAX = 20;

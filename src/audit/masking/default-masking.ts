@@ -1,8 +1,9 @@
 /** The default masking profile: detects secrets by common names and by known token formats. */
+
+import { isNamed, type OwnFormat, patternsOf } from '#secrets/own-formats.js';
+import { SECRET_FORM } from '#secrets/secret-forms.js';
 import { type Masking, type MaskingKey, prepareMasking } from './masking.js';
-import { maskingRuleOf, type OwnFormat } from './own-formats.js';
 import type { MaskingProfile, PatternRule } from './profile.js';
-import { SECRET_FORM } from './secret-forms.js';
 import { SECRET_FIELDS, SECRET_TEXTS } from './secret-names.js';
 
 /**
@@ -59,4 +60,10 @@ export function defaultMaskingWithFormats(
         formats.length > 0 ? prepareMasking({ ...DEFAULT_MASKING, patterns }, key) : standard;
     },
   };
+}
+
+function maskingRuleOf(format: OwnFormat): PatternRule {
+  const [prefix, rest] = patternsOf(format);
+  const pattern = isNamed(format) ? `(?<=${prefix})${rest}` : prefix + rest;
+  return { name: format.name, pattern, sign: prefix, treatment: 'recognise' };
 }

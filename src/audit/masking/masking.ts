@@ -7,10 +7,11 @@
 
 import { createHmac } from 'node:crypto';
 import { BoundedCache } from '#runtime/collections/bounded-cache.js';
+import { allMatches } from '#runtime/text/all-matches.js';
 import type { Json } from '../format/canonical-json.js';
 import { MASK_PREFIX } from '../format/format.js';
 import { prepareFields, ValuePath } from './fields.js';
-import { allMatches, compile, prefiltersOf, type Range } from './patterns.js';
+import { compile, prefiltersOf, type Range } from './patterns.js';
 import {
   invalid,
   KNOWN_CHARACTERS_MAX,

@@ -6,19 +6,6 @@ export type Range = readonly [start: number, end: number];
 
 const PATTERN_CHARACTERS_MAX = 4096;
 
-/**
- * Several times faster than `matchAll`, which copies the expression. It must be global, and must
- * not match the empty string.
- */
-export function allMatches(text: string, expression: RegExp): RegExpExecArray[] {
-  const matches: RegExpExecArray[] = [];
-  expression.lastIndex = 0;
-  for (let match = expression.exec(text); match !== null; match = expression.exec(text)) {
-    matches.push(match);
-  }
-  return matches;
-}
-
 export function compile(rule: PatternRule): RegExp {
   if (rule.pattern.length > PATTERN_CHARACTERS_MAX) throw invalid(`${rule.name} is too long`);
   let expression: RegExp;

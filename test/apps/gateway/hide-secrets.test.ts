@@ -5,8 +5,8 @@ import * as fc from 'fast-check';
 import t from 'tap';
 import { hideSecrets } from '#apps/gateway/findings/hide-secrets.js';
 import { JsonObject } from '#apps/gateway/http/json-object.js';
-import type { OwnFormat } from '#audit/masking/own-formats.js';
 import { placeholderOf } from '#coding-agents/hooks/secret-placeholder.js';
+import type { OwnFormat } from '#secrets/own-formats.js';
 import { gitHubToken, randomText } from '../../fixtures/generated-secrets.js';
 import { matches } from '../../fixtures/match.js';
 

@@ -2,7 +2,7 @@
  * Warns about configured headers of a provider or MCP server that look like a credential, which
  * would not be masked in responses, or that erase the client's beta flags.
  */
-import { SECRET_FORM } from '#audit/masking/secret-forms.js';
+import { SECRET_FORM } from '#secrets/secret-forms.js';
 import { setsBetaHeader, type WrittenProvider, type WrittenServer } from './upstream-file.js';
 
 const SECRET_NAME = /(?:auth|authorization|cookie|credentials?|key|password|secret|token)$/i;

@@ -1,6 +1,5 @@
 /** What the gateway keeps of a secret that it has found in a call. */
 import { hash } from 'node:crypto';
-import type { Credential } from '#audit/masking/credentials.js';
 import {
   type FindingReport,
   INSTRUCTIONS,
@@ -8,6 +7,7 @@ import {
   SETTINGS,
   USER_MESSAGE,
 } from '#client/secret-findings.js';
+import type { Credential } from '#secrets/credentials.js';
 
 /**
  * The most findings per call: one more than a user can have open, to show the server an overflow.

@@ -5,14 +5,14 @@
  * the replacement of a text depends only on that text and those before it, never on a later one.
  */
 
+import { placeholderOf, shortPlaceholderOf } from '#coding-agents/hooks/secret-placeholder.js';
 import {
   type Credential,
   findCredentials,
   type LocatedCredential,
   locateCredentials,
-} from '#audit/masking/credentials.js';
-import type { OwnFormat } from '#audit/masking/own-formats.js';
-import { placeholderOf, shortPlaceholderOf } from '#coding-agents/hooks/secret-placeholder.js';
+} from '#secrets/credentials.js';
+import type { OwnFormat } from '#secrets/own-formats.js';
 import type { JsonObject } from '../http/json-object.js';
 import { type Replacement, type StringEdit, withEditedStrings } from '../http/json-strings.js';
 import { CALL_FINDINGS_MAX, type FoundSecret, foundSecret } from './found-secret.js';

@@ -15,10 +15,10 @@
  */
 
 import { crc32 } from 'node:zlib';
-import { findCredentials } from '#audit/masking/credentials.js';
-import type { OwnFormat } from '#audit/masking/own-formats.js';
 import type { Caller } from '#client/admissions/admission-types.js';
 import { RecentMap } from '#runtime/collections/recent-map.js';
+import { findCredentials } from '#secrets/credentials.js';
+import type { OwnFormat } from '#secrets/own-formats.js';
 import type { JsonObject } from '../http/json-object.js';
 import type { FindingReports } from './finding-reports.js';
 import { CALL_FINDINGS_MAX, type FoundSecret, foundSecret } from './found-secret.js';

@@ -11,7 +11,6 @@ import { AMOUNT_MAX, budget, holdItem, madeHold, UNITS } from '#actors/budgets/s
 import { mandateId } from '#actors/decisions/mandates/schemas.js';
 import { caller, madeDecision, round } from '#actors/decisions/schemas.js';
 import { reason } from '#actors/fleet/schemas.js';
-import { ALPHABETS, type OwnFormat } from '#audit/masking/own-formats.js';
 import {
   BUDGET_SCOPES,
   LIKELY_CALLS_MAX,
@@ -32,6 +31,7 @@ import {
 } from '#http/schema/schema.js';
 import { ARGUMENTS_BYTES_MAX } from '#policy/request/arguments.js';
 import { DAY_SECONDS } from '#runtime/time/units.js';
+import { ALPHABETS, type OwnFormat } from '#secrets/own-formats.js';
 
 const LISTED_BUDGETS_MAX = 32;
 const LISTED_RESOURCES_MAX = 1_000;

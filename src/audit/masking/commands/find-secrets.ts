@@ -2,7 +2,8 @@
  * Locates the secrets in a shell command. Only literal text inside one word can be a secret, so
  * operators, variables and substitutions always stay visible.
  */
-import { allMatches, type Range } from '../patterns.js';
+import { allMatches } from '#runtime/text/all-matches.js';
+import type { Range } from '../patterns.js';
 import { programOf, secretArguments } from './program-arguments.js';
 import { assignmentsIn, isOpaque, isPath, statementsIn, withoutCode } from './secret-values.js';
 import { commandsOf, type SimpleCommand, type Text, textOf } from './shell-lexer.js';

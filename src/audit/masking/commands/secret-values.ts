@@ -2,7 +2,8 @@
  * Recognizes secrets inside one word or text of a command. Every repetition that can be retried is
  * bounded, so matching takes linear time.
  */
-import { allMatches, type Range } from '../patterns.js';
+import { allMatches } from '#runtime/text/all-matches.js';
+import type { Range } from '../patterns.js';
 import { COMPUTED } from './shell-lexer.js';
 
 const SECRET_NAME = new RegExp(

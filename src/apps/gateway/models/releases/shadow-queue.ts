@@ -5,13 +5,13 @@
  */
 
 import { Pool } from 'undici';
-import { findCredentials } from '#audit/masking/credentials.js';
-import type { OwnFormat } from '#audit/masking/own-formats.js';
 import { splicedOperation } from '#client/api/serialized.js';
 import { HTTP_1_ONLY } from '#http/outbound/http-version.js';
 import { fromJson, isRecord } from '#runtime/json.js';
 import { type Random, uuidV7 } from '#runtime/random.js';
 import type { Clock } from '#runtime/time/clock.js';
+import { findCredentials } from '#secrets/credentials.js';
+import type { OwnFormat } from '#secrets/own-formats.js';
 import type { GatewayConfig } from '../../config/config.js';
 import { eventData } from '../../http/event-data.js';
 import type { ModelRequest } from '../request/model-request.js';

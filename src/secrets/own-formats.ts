@@ -2,7 +2,6 @@
  * A company's own formats of secrets. Each is a fixed prefix, an alphabet and a range of lengths,
  * because a regular expression from a user could stall the synchronous scan of every call.
  */
-import type { PatternRule } from './profile.js';
 
 /** By name, the characters that can follow a prefix. */
 export const ALPHABETS = {
@@ -37,10 +36,4 @@ export function patternsOf(format: OwnFormat): [string, string] {
   const literal = prefix.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&');
   const start = isNamed(format) ? literal + OPTIONAL_QUOTE : literal;
   return [start, `[${ALPHABETS[alphabet]}]{${minLength},${maxLength}}`];
-}
-
-export function maskingRuleOf(format: OwnFormat): PatternRule {
-  const [prefix, rest] = patternsOf(format);
-  const pattern = isNamed(format) ? `(?<=${prefix})${rest}` : prefix + rest;
-  return { name: format.name, pattern, sign: prefix, treatment: 'recognise' };
 }

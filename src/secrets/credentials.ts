@@ -2,8 +2,9 @@
  * Finds real credentials in arbitrary text. Masking hides whatever may be a secret, but each of
  * these findings interrupts a user, so only forms that identify a credential count.
  */
+
+import { allMatches } from '#runtime/text/all-matches.js';
 import { isNamed, type OwnFormat, patternsOf } from './own-formats.js';
-import { allMatches } from './patterns.js';
 import { alternativesOf, CREDENTIAL_FORMS } from './secret-forms.js';
 import { isWebToken, variablesIn } from './secret-variables.js';
 
@@ -20,6 +21,11 @@ export interface LocatedCredential extends Credential, Run {
   readonly needsContext?: boolean;
   /** Only the name of its variable revealed it. */
   readonly isVariable?: boolean;
+  /**
+   * It can be in a file of any name, so a gateway hides it only if the agent's hook guards files by
+   * their content. For other agents, it is reported.
+   */
+  readonly needsContentGuard?: boolean;
 }
 
 interface Run {

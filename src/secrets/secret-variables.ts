@@ -5,7 +5,7 @@
  * and names from programs must not count.
  */
 import { stripVTControlCharacters } from 'node:util';
-import { allMatches } from './patterns.js';
+import { allMatches } from '#runtime/text/all-matches.js';
 
 export interface Variable {
   readonly name: string;

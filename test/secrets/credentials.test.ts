@@ -1,6 +1,6 @@
 import { generateKeyPairSync, hash } from 'node:crypto';
 import t from 'tap';
-import { findCredentials } from '#audit/masking/credentials.js';
+import { findCredentials } from '#secrets/credentials.js';
 import { gitHubToken, randomText } from '../../fixtures/generated-secrets.js';
 
 const TOKEN = gitHubToken('one');
