@@ -1,7 +1,7 @@
 import { generateKeyPairSync, hash } from 'node:crypto';
 import t from 'tap';
 import { findCredentials } from '#secrets/credentials.js';
-import { gitHubToken, randomText } from '../../fixtures/generated-secrets.js';
+import { gitHubToken, randomText } from '../fixtures/generated-secrets.js';
 
 const TOKEN = gitHubToken('one');
 const find = (text: string) => findCredentials(text, 100);
