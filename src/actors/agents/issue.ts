@@ -20,6 +20,7 @@
  */
 
 import type { Party } from '#audit/format/event.js';
+import { GUARD_VERSION } from '#coding-agents/hooks/secret-placeholder.js';
 import { SIGN_IN_AUDIENCE } from '#identity/agent-sign-in.js';
 import { HOOKS_AUDIENCE } from '#identity/job.js';
 import type { AgentOwners } from '#policy/files/agent-owners.js';
@@ -289,11 +290,13 @@ function issued({ unit, nowMs }: Issuing, iss: string, planned: Planned): Claims
   return claims;
 }
 
+/** A token declares no later version of the guard than this server enforces. */
 function guardOf({
   guard,
   guardVersion,
 }: TokenRequest): Pick<Claims['halo'], 'guard' | 'guardVersion'> {
-  return guard === undefined ? {} : { guard, ...(guardVersion && { guardVersion }) };
+  if (guard === undefined) return {};
+  return guardVersion ? { guard, guardVersion: Math.min(guardVersion, GUARD_VERSION) } : { guard };
 }
 
 /**

@@ -111,3 +111,9 @@ export const guardVersion = textLike(
   'a digit',
   'The version of that guard. From version 2 on, gateways hide secrets by default.',
 );
+
+export const guardVersionMax = textLike(
+  /^[1-9]$/,
+  'a digit',
+  'The latest version that the hook has. The token declares it if this server enforces it too.',
+);

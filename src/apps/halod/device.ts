@@ -7,7 +7,7 @@
  */
 
 import { type BodyOf, operation } from '#client/api/operations.js';
-import { GUARD_VERSION } from '#coding-agents/hooks/secret-placeholder.js';
+import { GUARD_VERSION_PARAMETERS } from '#coding-agents/hooks/secret-placeholder.js';
 import { printable } from '#command-line/program/console.js';
 import { digestOf, mintSecret } from '#identity/secrets.js';
 import { DAY_MS } from '#runtime/time/units.js';
@@ -91,7 +91,7 @@ export class Device {
     { guard, ...body }: BodyOf<'POST /api/v1/agent-credentials'> & { guard?: string | undefined },
     onceWithinMs?: number,
   ): Promise<string> {
-    const query = guard === undefined ? {} : { guard, guard_version: `${GUARD_VERSION}` };
+    const query = guard === undefined ? {} : { guard, ...GUARD_VERSION_PARAMETERS };
     const attempt = () =>
       this.call(operation('POST /api/v1/agent-credentials', { query, body }), onceWithinMs).catch(
         (error: unknown) => {

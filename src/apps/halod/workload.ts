@@ -9,7 +9,7 @@ import { join, resolve } from 'node:path';
 import { EXCHANGE_GRANT, JWT_TYPE, METADATA_PATH, TOKEN_PATH } from '#actors/agents/oauth-names.js';
 import { runOf } from '#actors/agents/tokens/run-claims.js';
 import { operation } from '#client/api/operations.js';
-import { GUARD_VERSION } from '#coding-agents/hooks/secret-placeholder.js';
+import { GUARD_VERSION_PARAMETERS } from '#coding-agents/hooks/secret-placeholder.js';
 import {
   readOrCreatePrivateFile,
   readText,
@@ -170,7 +170,7 @@ function formOf(request: Exchange, issuer: string | undefined, host: Host): URLS
   if (scope !== undefined) body.set('scope', scope);
   if (guard !== undefined) {
     body.set('guard', guard);
-    body.set('guard_version', `${GUARD_VERSION}`);
+    for (const [name, value] of Object.entries(GUARD_VERSION_PARAMETERS)) body.set(name, value);
   }
   return body;
 }

@@ -18,9 +18,22 @@ const ANY_MARKER = new RegExp(MARKER_PREFIX, 'i');
 
 /**
  * The first version of the guard denies only placeholders. This one also has the server ask before
- * a file of secrets is replaced, and is declared only if the session's own settings run the hook.
+ * a file is replaced that the policy knows by its name as a file of secrets. It is declared only if
+ * the session's own settings run the hook. A sign-in's hook cannot read files, so it stays here.
  */
-export const GUARD_VERSION = 2;
+export const NAME_GUARD_VERSION = 2;
+
+/** The latest version, in which the hook finds a file's secrets by the file's content. */
+export const GUARD_VERSION = 3;
+
+/**
+ * The parameters with which `halod` requests its guard. Both the hook and the server enforce a
+ * guard, and a server that does not know `guard_version_max` would sign any `guard_version`.
+ */
+export const GUARD_VERSION_PARAMETERS = {
+  guard_version: `${NAME_GUARD_VERSION}`,
+  guard_version_max: `${GUARD_VERSION}`,
+} as const;
 
 /** Stands for all sessions of a client that does not name its session to the gateway. */
 export const UNNAMED_SESSION = 'unnamed';
@@ -37,6 +50,11 @@ export function guardTagIn(token: string): string | undefined {
 
 /** Whether an agent token declares the whole guard. It does not verify the token. */
 export function hasWholeGuard(token: string): boolean {
+  return Number(unverifiedClaim(token, 'guardVersion')) >= NAME_GUARD_VERSION;
+}
+
+/** Whether an agent token declares a guard of files by content. It does not verify the token. */
+export function guardsByContent(token: string): boolean {
   return Number(unverifiedClaim(token, 'guardVersion')) >= GUARD_VERSION;
 }
 

@@ -52,7 +52,7 @@ t.test('a token declares the guard only while its hook is in place', async (t) =
   const declares = async (): Promise<boolean> => {
     await halod('token --agent claude-code --audience halo:gateway', { directory: () => project });
     const asked = requests.findLast((path) => path.includes('agent-credentials'))!;
-    return asked.endsWith(`?guard=${guardTagOf(url)}&guard_version=2`);
+    return asked.endsWith(`?guard=${guardTagOf(url)}&guard_version=2&guard_version_max=3`);
   };
   t.notOk(await declares(), 'before the setup');
   await halod('setup claude-code');

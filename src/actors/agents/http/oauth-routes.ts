@@ -21,7 +21,7 @@ import {
   TOKEN_PATH,
 } from '../oauth-names.js';
 import { agentProblems } from '../problems.js';
-import { grantResponse, guardTag, guardVersion } from '../schemas.js';
+import { grantResponse, guardTag, guardVersion, guardVersionMax } from '../schemas.js';
 import { oauthDialect } from './dialect.js';
 
 /** The longest token that a body may have. It exceeds any token that fits in a request header. */
@@ -75,6 +75,7 @@ const tokenRoute = (signIns: SignInGrants) =>
         holder_proof: field('A single-use JWS by that key, with `aud`, `iat`, `jti` and `ath`.'),
         guard: optional(guardTag),
         guard_version: optional(guardVersion),
+        guard_version_max: optional(guardVersionMax),
       }),
       example: {
         grant_type: EXCHANGE_GRANT,

@@ -16,6 +16,7 @@ import {
   explanation,
   guardTag,
   guardVersion,
+  guardVersionMax,
   newRevocation,
   revocation,
   type tokenDetails,
@@ -34,7 +35,11 @@ const issueCredential = defineRoute({
   repeat: 'safe',
   fencing: 'none',
   showsKillReason: true,
-  query: fields({ guard: optional(guardTag), guard_version: optional(guardVersion) }),
+  query: fields({
+    guard: optional(guardTag),
+    guard_version: optional(guardVersion),
+    guard_version_max: optional(guardVersionMax),
+  }),
   ignoresUnknown: true,
   body: {
     struct: fields({
@@ -61,7 +66,7 @@ const issueCredential = defineRoute({
       audiences: [...new Set(body.audiences)],
       scope: words(body.scope),
       guard: query.guard,
-      guardVersion: Number(query.guard_version ?? 0),
+      guardVersion: Number(query.guard_version_max ?? query.guard_version ?? 0),
     };
     if (caller.kind === 'person') {
       const root = { type: 'session', id: caller.session } as const;

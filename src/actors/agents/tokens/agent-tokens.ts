@@ -35,6 +35,7 @@ export type ExchangeForm = {
     | 'scope'
     | 'guard'
     | 'guard_version'
+    | 'guard_version_max'
     | 'holder_key'
     | 'holder_proof']?: string | undefined;
 };
@@ -81,7 +82,7 @@ export class AgentTokens {
       audiences: words(`${form.audience ?? ''} ${form.resource ?? ''}`),
       scope: words(form.scope),
       guard: form.guard,
-      guardVersion: Number(form.guard_version ?? 0),
+      guardVersion: Number(form.guard_version_max ?? form.guard_version ?? 0),
       subject,
       ...actor,
     });

@@ -13,7 +13,7 @@ import { devices } from '#actors/devices/contract.js';
 import { deviceProblems } from '#actors/devices/problems.js';
 import { userCodeIn } from '#actors/devices/sign-ins/codes.js';
 import type { SignInDevice } from '#actors/devices/sign-ins/contract.js';
-import { GUARD_VERSION, guardTagOf } from '#coding-agents/hooks/secret-placeholder.js';
+import { guardTagOf, NAME_GUARD_VERSION } from '#coding-agents/hooks/secret-placeholder.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { SIGN_IN } from '#coding-agents/registry/sign-in.js';
 import { MODEL_AUDIENCE } from '#coding-agents/settings/commands.js';
@@ -98,7 +98,7 @@ async function grant(
     scope: [],
     hook: hookSecretOf(refreshToken),
     guard: lacksHook ? undefined : guardTagOf(agentTokens.keys.issuer),
-    guardVersion: hookSettings === null ? undefined : GUARD_VERSION,
+    guardVersion: hookSettings === null ? undefined : NAME_GUARD_VERSION,
   });
   return { ...token, refresh_token: refreshToken };
 }
