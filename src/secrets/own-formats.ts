@@ -33,7 +33,12 @@ const OPTIONAL_QUOTE = String.raw`(?:\\?["'])?`;
 /** Returns the regular expression of a format's prefix, and that of the rest. */
 export function patternsOf(format: OwnFormat): [string, string] {
   const { prefix, alphabet, minLength, maxLength } = format;
-  const literal = prefix.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&');
+  const literal = literalOf(prefix);
   const start = isNamed(format) ? literal + OPTIONAL_QUOTE : literal;
   return [start, `[${ALPHABETS[alphabet]}]{${minLength},${maxLength}}`];
+}
+
+/** Returns a regular expression that matches only this text. */
+export function literalOf(text: string): string {
+  return text.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&');
 }

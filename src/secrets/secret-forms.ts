@@ -127,3 +127,9 @@ export const CREDENTIAL_FORMS: readonly Form[] = [
   ...FORMS.filter(([, , isAmbiguous]) => !isAmbiguous),
   ...NARROWED_FORMS,
 ];
+
+/** The forms that are usually credentials, but that files of any name contain. */
+export const GUARDED_FORMS: readonly Form[] = [
+  ['JSON web', 'e(?<![\\w-].)yJ[\\w-]{8,8192}\\.[\\w-]{8,8192}\\.[\\w-]{20,8192}'],
+  ['Google API', 'AIza[\\w-]{35}(?![\\w-])'],
+];

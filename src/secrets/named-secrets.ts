@@ -1,0 +1,121 @@
+/** Finds the secrets that a name reveals, such as `db_password: …` or `--api-key …`. */
+import { endOfMatch, matchAt } from './context.js';
+import type { LocatedCredential } from './credential.js';
+import { encodedLine, percentDecoded } from './encodings.js';
+import { isEnvironmentVariable } from './environment-variables.js';
+import { changesClassOften, wordShareOf } from './randomness.js';
+import { classOf, isCompoundName, NAME_SIGN, nameBefore } from './secret-names.js';
+import { isExpression, isPlainlyRandom, type Origin, originOf } from './secret-values.js';
+import { NAMED_SHAPES, QUOTE, SCHEME } from './shapes.js';
+import { valueAt, type WrittenValue } from './written-values.js';
+
+/** A name, and what stands around it. */
+interface Place {
+  readonly name: string;
+  /** The character before the name. */
+  readonly delimiter: string;
+  /** All that stands between the name and the value, including an opening quote. */
+  readonly separator: string;
+}
+
+interface EvaluatedValue {
+  readonly value: string;
+  readonly origin: Origin;
+}
+
+const OPENING = `(?:${QUOTE})?(?:${SCHEME})?`;
+const SIGN = new RegExp(NAME_SIGN, 'gi');
+const NAME_REST = /[\w.-]{0,32}(?![\w.-])/y;
+const SHAPE = new RegExp(`(?:${NAMED_SHAPES.join('|')})(?=${OPENING}[^ \\t\\r\\n]{8})`, 'iy');
+/** A quick test that most words and names of programs fail, and nearly all secrets pass. */
+const UNLIKE_A_WORD =
+  /(?:[\\"'`]{0,8}[A-Za-z-]{3,7} )?[^ \t\r\n]{0,64}?(?:\d|[A-Z][^ \t\r\n]?[A-Z]|[a-z]{16})/y;
+/** Terraform's plan shows the new value after the old one. */
+const CHANGE = new RegExp(`${QUOTE} -> (?=${QUOTE})`, 'y');
+/** The token of a status badge is meant to be published. */
+const BADGE = /(?<=\.svg\?\w{1,16})/y;
+
+/** A separator without one of these characters also occurs between the words of a sentence. */
+const ASSIGNS = /[=:>]/;
+/** A random key, rather than the ID or the path of something. */
+const RANDOM_KEY = /^(?![\da-f]{8}-|[A-Za-z][a-z]{3,}[-_/])[\w+/=-]{20,}$/;
+/** With no other word in its name, a key in hex is more often a digest than a secret. */
+const UNQUALIFIED_KEY = /^(?=.*[A-Z])(?=.*[a-z]).{32}/;
+/** A user and a password, as Basic authentication joins them. */
+const USER_AND_PASSWORD = /^[\w.@+-]*:(?!\/\/)(.+)$/;
+/** A name without words is a part of some random text, which may itself be a secret. */
+const RANDOM_NAME_CHANGES_MIN = 6;
+const NAME_WORD_SHARE_MIN = 0.6;
+
+export function namedSecretsIn(text: string): LocatedCredential[] {
+  const found: LocatedCredential[] = [];
+  SIGN.lastIndex = 0;
+  while (SIGN.test(text)) {
+    const nameEnd = endOfMatch(text, SIGN.lastIndex, NAME_REST);
+    if (nameEnd === undefined) continue;
+    SIGN.lastIndex = nameEnd;
+    let at = endOfMatch(text, nameEnd, SHAPE);
+    while (at !== undefined && endOfMatch(text, at, UNLIKE_A_WORD) !== undefined) {
+      const secret = secretAt(text, nameEnd, at);
+      if (secret === undefined) break;
+      found.push(secret);
+      SIGN.lastIndex = secret.end;
+      at = endOfMatch(text, secret.end, CHANGE);
+    }
+  }
+  return found;
+}
+
+function secretAt(text: string, nameEnd: number, at: number): LocatedCredential | undefined {
+  const name = nameBefore(text, nameEnd);
+  const delimiter = text.charAt(nameEnd - name.length - 1);
+  const written = valueAt(text, at, delimiter);
+  if (written === undefined) return undefined;
+  const { start, end } = written;
+  const separator = text.slice(nameEnd, start);
+  const isEverywhere = isEnvironmentVariable(name, separator) && isPlainlyRandom(written.value);
+  const secret =
+    evaluate(written, { name, delimiter, separator }) ??
+    (isEverywhere ? { value: written.value, origin: 'random' } : undefined);
+  if (secret === undefined) return undefined;
+  const isRandomName =
+    changesClassOften(name, RANDOM_NAME_CHANGES_MIN) && wordShareOf(name) < NAME_WORD_SHARE_MIN;
+  if (!isEverywhere && (isRandomName || matchAt(text, nameEnd, BADGE) !== null)) return undefined;
+  const isNameSafe = !isRandomName && !name.includes(secret.value);
+  return {
+    kind: `${isNameSafe ? name : 'secret'} value`,
+    value: secret.value,
+    start,
+    end,
+    needsContext: secret.origin === 'random',
+    isVariable: true,
+    needsContentGuard: !isEverywhere,
+  };
+}
+
+/** An encoded value is evaluated by the text that it stands for. */
+function evaluate(written: WrittenValue, place: Place): EvaluatedValue | undefined {
+  const { name, delimiter, separator } = place;
+  // In `https://token:…@host` and `arn:…:secret:…`, the word is not a name.
+  if (separator === ':' && (delimiter === '/' || delimiter === ':')) return undefined;
+  if (!written.isQuoted && isExpression(written.value)) return undefined;
+  const nameClass = classOf(name);
+  const isAssigned = ASSIGNS.test(separator);
+  if (nameClass === undefined || (!isAssigned && isCompoundName(name))) return undefined;
+  const isInQuery = delimiter === '?' || delimiter === '&';
+  const plain = isInQuery ? percentDecoded(written.value) : written.value;
+  // Some tokens are JSON in base64, and are used in that form.
+  const decoded = plain.startsWith('eyJ') ? undefined : encodedLine(plain);
+  const [, password] = USER_AND_PASSWORD.exec(decoded ?? '') ?? [];
+  const value = password ?? decoded ?? plain;
+  if (nameClass === 'key' && !isRandomKey(name, value)) return undefined;
+  const origin = originOf(value);
+  if (origin !== 'chosen') return origin && { value, origin };
+  if (nameClass !== 'password' && password === undefined) return undefined;
+  // In prose, any word can follow `password` and a space.
+  return separator !== ' ' || /[A-Z]/.test(value) ? { value, origin } : undefined;
+}
+
+function isRandomKey(name: string, value: string): boolean {
+  return RANDOM_KEY.test(value) && (name.toLowerCase() !== 'key' || UNQUALIFIED_KEY.test(value));
+}

@@ -1,0 +1,83 @@
+/**
+ * The places in which files and tools put a secret. Every repetition in a pattern is bounded, and
+ * no pattern has a capturing group. Letter case is ignored.
+ */
+
+/** Inside a JSON string, a quote has backslashes. */
+export const QUOTE = String.raw`\\{0,7}["'\x60]`;
+const SPACE = String.raw`(?:[ \t]|\\{1,4}t)`;
+const GAP = `${SPACE}{0,64}`;
+/** The arrow of Claude Code's line numbers and a table's border, also as bytes of UTF-8. */
+const ARROW = String.raw`(?:\u2192|\xe2\x86\x92)`;
+const BORDER = String.raw`(?:\||\u2502|\xe2\x94\x82)`;
+/** What `cat -n`, `grep`, `diff` and an agent's tool put before a line. */
+const LINE_PREFIX = String.raw`(?: {0,8}\d{1,7}(?:${ARROW}|[:-]|(?=\t|\\))|[\w./-]{1,128}-\d{1,7}-|[\w./-]{1,128}:\d{1,7}:|[+>-])`;
+const LINE_BREAK = String.raw`(?:\r?\n|(?:\\{1,4}r)?\\{1,4}n)${LINE_PREFIX}?`;
+const NEXT_LINE = `${LINE_BREAK}${GAP}`;
+const BLANK = `${SPACE}{0,2}(?:${NEXT_LINE})?`;
+const NAME_END = String.raw`(?:${QUOTE})?\]?`;
+const BEFORE_LITERAL = String.raw`(?:[bru@]|\[\]byte\()?(?=${QUOTE})`;
+/** A field that can stand between a name and its value. */
+const OTHER_FIELD = String.raw`(?:${QUOTE})?(?:type|sensitive|description)\b(?:[^\r\n\\{},]|\\{1,7}"){1,160},?${BLANK}`;
+
+/** What stands between a name and its value. The first shape that matches applies. */
+export const NAMED_SHAPES: readonly string[] = [
+  // A field after the name, as in Kubernetes, Terraform's output and XML attributes.
+  `${NAME_END}(?:,|:? ?\\{|:)?${BLANK}(?:${OTHER_FIELD}){0,3}` +
+    `(?:${QUOTE})?(?:(?:parameter)?value|default)(?:${QUOTE})?${GAP}[:=]${GAP}`,
+  // An element after the name's own, as in a property list.
+  `</(?:name|key)>${BLANK}<(?:value|string)>`,
+  // The content of an XML element.
+  `(?:${QUOTE})?>(?:<!\\[CDATA\\[)?(?=[^<\\s]{1,512}(?:</|\\]\\]>))`,
+  // A YAML block.
+  `: [|>]-?${NEXT_LINE}`,
+  // The session among the cookies of a header.
+  String.raw`(?<=cookie): (?:[^\s;]{1,256}; ){0,16}?[\w.-]{0,32}(?:session|sess|sid)(?:_?id)?=`,
+  // A declaration with a type, or a property of C#.
+  String.raw`(?:: ?&?\w{1,16}| string|\[\]| \{ get; set; \}) = ${BEFORE_LITERAL}`,
+  // The default of a variable, in a program or a shell.
+  String.raw`(?:${QUOTE}[\])])? (?:\|\||\?\?|or) ${BEFORE_LITERAL}|(?<=\$\{[\w.-]{1,64}):[-=]?`,
+  // The password that follows a user in a pair.
+  `(?<=auth) ?[=:] ?[([]${QUOTE}[\\w.@-]{1,64}${QUOTE}, ?(?=${QUOTE})`,
+  // An assignment, a field, a header or a parameter, also with Markdown's emphasis.
+  `${NAME_END}(?:\\*\\*| \\d)?${GAP}(?:=>|={2,3} ?(?=${QUOTE})|[:?]?=|:(?!:)(?:\\*\\*)?)${GAP}(?:${BEFORE_LITERAL})?`,
+  // The next argument of a call or a command, or the argument of a setter.
+  `(?:${QUOTE},${BLANK}|\\()${BEFORE_LITERAL}`,
+  // An option, a directive, a row of a table, or a sentence.
+  `${SPACE}{1,64}(?:${BORDER}${GAP}|is )?`,
+];
+
+/** What can precede a value in an `Authorization` header. */
+export const SCHEME = '(?:Bearer|Basic|Token|ApiKey|Api-Key|Key|Bot|SSWS|Splunk) ';
+
+export interface PositionalShape {
+  readonly kind: string;
+  /** What precedes the value. Its last characters are those that `POSITION_SIGN` matches. */
+  readonly before: string;
+}
+
+const ARGUMENTS = String.raw`\b[^\r\n|;&]{0,200}`;
+
+/** The places that reveal a password without naming it. */
+export const POSITIONAL_SHAPES: readonly PositionalShape[] = [
+  { kind: 'MySQL password', before: String.raw`\b(?:mysql|mariadb)[a-z]{0,8}${ARGUMENTS} -p` },
+  { kind: 'Redis password', before: String.raw`\b(?:redis|valkey)-cli${ARGUMENTS} -a ` },
+  {
+    kind: 'login password',
+    before: String.raw`\b(?:sshpass|login|mongo[a-z]{0,8})${ARGUMENTS} -p `,
+  },
+  {
+    kind: 'curl password',
+    before: String.raw`\bcurl${ARGUMENTS} (?:-u|--user) (?:${QUOTE})?[\w.@-]{0,64}:`,
+  },
+  {
+    kind: 'PostgreSQL password',
+    before: String.raw`[\w*]:(?:\d{4,5}|\*):[\w*-]{1,63}:[\w.@*-]{1,63}:`,
+  },
+  { kind: 'PowerShell password', before: `ConvertTo-SecureString (?:-String )?(?=${QUOTE})` },
+  { kind: 'bearer token', before: 'Bearer ' },
+  { kind: 'SQL password', before: `IDENTIFIED (?:WITH \\w{1,32} )?BY (?=${QUOTE})` },
+];
+
+/** A quick search for the ends of those places. */
+export const POSITION_SIGN = String.raw`-(?:p ?|S(?:ecureS)?tring |a |u(?:ser)? (?:${QUOTE})?[\w.@-]{0,64}:)|:(?:\d{4,5}|\*):[\w*-]{1,63}:[\w.@*-]{1,63}:|B(?:Y|earer) `;
