@@ -91,9 +91,10 @@ function withoutRepeats(found: LocatedCredential[]): LocatedCredential[] {
   return withOneKindEach([...kept]);
 }
 
-/** A secret that occurs in several places has the kind of the first everywhere. */
+/** A secret that occurs in several places has one kind, preferably of its plainest place. */
 function withOneKindEach(found: readonly LocatedCredential[]): LocatedCredential[] {
   const kinds = new Map<string, string>();
+  for (const one of found) if (!one.needsContentGuard) kinds.getOrInsert(one.value, one.kind);
   return found.map((one) => {
     const kind = kinds.getOrInsert(one.value, one.kind);
     return kind === one.kind ? one : { ...one, kind };

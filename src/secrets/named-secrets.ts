@@ -73,6 +73,7 @@ function secretAt(text: string, nameEnd: number, at: number): LocatedCredential 
   if (written === undefined) return undefined;
   const { start, end } = written;
   const separator = text.slice(nameEnd, start);
+  if (!written.isQuoted && isExpression(written.value)) return undefined;
   const isEverywhere = isEnvironmentVariable(name, separator) && isPlainlyRandom(written.value);
   const secret =
     evaluate(written, { name, delimiter, separator }) ??
@@ -98,7 +99,6 @@ function evaluate(written: WrittenValue, place: Place): EvaluatedValue | undefin
   const { name, delimiter, separator } = place;
   // In `https://token:…@host` and `arn:…:secret:…`, the word is not a name.
   if (separator === ':' && (delimiter === '/' || delimiter === ':')) return undefined;
-  if (!written.isQuoted && isExpression(written.value)) return undefined;
   const nameClass = classOf(name);
   const isAssigned = ASSIGNS.test(separator);
   if (nameClass === undefined || (!isAssigned && isCompoundName(name))) return undefined;

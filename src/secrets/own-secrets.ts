@@ -140,7 +140,7 @@ function encodedAt(
   return secret && { ...secret, start, end: start + written.length };
 }
 
-/** Remembers where the last run of each alphabet ends, so that nested prefixes share one reading. */
+/** Caches where the last run of each alphabet ends, so that nested prefixes share one reading. */
 class AlphabetRuns {
   private readonly last = new Map<Alphabet, { start: number; end: number }>();
 

@@ -25,8 +25,8 @@ const CLASS_CHANGES_MIN = 6;
 const CLASS_CHANGE = /\d(?=[A-Za-z])|[a-z](?=[A-Z\d])|[A-Z](?=[a-z\d])/g;
 
 /**
- * For each letter from `a` to `z`, the letters that commonly follow it. These pairs are 99% of those
- * in the words of source code and documentation, but fewer than half of those in random text.
+ * For each letter from `a` to `z`, the letters that commonly follow it. These pairs are 99% of
+ * those in the words of source code and documentation, but fewer than half of those in random text.
  */
 const FOLLOWERS = (
   'bcdfgiklmnprstuvwxy aeijlorsuy acehiklorstuy adegilmorsuy abcdefghijlmnopqrstuvwxy aefilortuy ' +
@@ -39,6 +39,7 @@ const LETTER_A = 'a'.charCodeAt(0);
 const RARE_PAIR_SHARE_MAX = 0.2;
 /** Capitals count as a word only where a name would have them, as in `DB_HOST` and `HTTPServer`. */
 const LETTERS = /[A-Z]?[a-z]{3,}|[A-Z][a-z]{2}|(?<![A-Za-z\d])[A-Z]{3,}(?![a-z])/g;
+const LONG_LETTERS = /[A-Z][a-z]{6,}/g;
 
 export function looksRandom(value: string): boolean {
   return changesClassOften(value) && !isExample(value);
@@ -65,11 +66,20 @@ export function wordShareOf(text: string): number {
   return words.reduce((length, [word]) => length + word.length, 0) / text.length;
 }
 
+/** Whether the text has a long word with a capital, as the names of types have. */
+export function hasLongWord(text: string): boolean {
+  return allMatches(text, LONG_LETTERS).some(([word]) => rarePairsIn(word.toLowerCase()) === 0);
+}
+
 function isWord(letters: string): boolean {
+  return rarePairsIn(letters) <= RARE_PAIR_SHARE_MAX * letters.length;
+}
+
+function rarePairsIn(letters: string): number {
   let rareCount = 0;
   for (let at = 1; at < letters.length; at += 1) {
     const followers = FOLLOWERS[letters.charCodeAt(at - 1) - LETTER_A];
     if (!followers?.includes(letters.charAt(at))) rareCount += 1;
   }
-  return rareCount <= RARE_PAIR_SHARE_MAX * letters.length;
+  return rareCount;
 }

@@ -4,7 +4,13 @@
  */
 import { allMatches } from '#runtime/text/all-matches.js';
 import { SECRET_LENGTH_MIN } from './credential.js';
-import { changesClassOften, isExample, looksRandom, wordShareOf } from './randomness.js';
+import {
+  changesClassOften,
+  hasLongWord,
+  isExample,
+  looksRandom,
+  wordShareOf,
+} from './randomness.js';
 
 /** A `random` value was generated. A `chosen` one is a password such as a user makes up. */
 export type Origin = 'random' | 'chosen';
@@ -66,13 +72,18 @@ const WORD_SHARE_MAX = 0.55;
 const NAME_WORD_SHARE_MIN = 0.35;
 /** Letters only, or words around the number in the name of an algorithm. */
 const NAME_FORM = /^[A-Za-z_.]+$|^[A-Za-z_.]+(?:\d+[A-Z_.][A-Za-z_.]+){1,2}$(?<=[a-z]{2})/;
+/** In longer random text, a word occurs by chance too often. */
+const NAME_LENGTH_MAX = 40;
 /** Generated text changes between digits, capitals and small letters at least this often. */
 const CHARACTERS_PER_CHANGE_MAX = 8;
 const CHANGES_MIN = 3;
 
 const CHOSEN_LENGTH_MAX = 64;
-const CHOSEN_PLACEHOLDER =
-  /p[a@4][s$5]{2}|pwd|s[e3]cr[e3]t|token|change|test|demo|mock|foo|admin|user|hunter2|1234|123\W?$/i;
+const CHOSEN_PLACEHOLDER = new RegExp(
+  'p[a@4][s$5]{2}|pwd|s[e3]cr[e3]t|t[o0]k[e3]n|change|test|demo|mock|foo|admin|user|hunter2|' +
+    '1234|123\\W?$',
+  'i',
+);
 /** Letters, a number and a symbol that the names in programs do not have. */
 const WITH_SYMBOL = /^(?=.*[A-Za-z]{3})(?=.*\d)(?=.*[!#$%&*?@^])[A-Za-z\d][^\s()[\]{}<>=/]+$/;
 /** A word with a number, but not with the number of bits in the name of a type or an algorithm. */
@@ -118,6 +129,7 @@ function isGenerated(value: string): boolean {
   const isHex = /^[\da-f-]{16,}$/.test(value);
   const shareMax = NAME_FORM.test(value) ? NAME_WORD_SHARE_MIN : WORD_SHARE_MAX;
   if (!isHex && wordShareOf(value) > shareMax) return false;
+  if (value.length <= NAME_LENGTH_MAX && hasLongWord(value)) return false;
   if (/^(?:[a-z]+|[A-Z]+)$/.test(value)) return value.length >= LETTERS_LENGTH_MIN;
   if (value.length < RANDOM_LENGTH_MIN && !/\d/.test(value)) return false;
   const isAlphanumeric = /^[A-Za-z\d]+$/.test(value);

@@ -11,14 +11,20 @@ const GAP = `${SPACE}{0,64}`;
 const ARROW = String.raw`(?:\u2192|\xe2\x86\x92)`;
 const BORDER = String.raw`(?:\||\u2502|\xe2\x94\x82)`;
 /** What `cat -n`, `grep`, `diff` and an agent's tool put before a line. */
-const LINE_PREFIX = String.raw`(?: {0,8}\d{1,7}(?:${ARROW}|[:-]|(?=\t|\\))|[\w./-]{1,128}-\d{1,7}-|[\w./-]{1,128}:\d{1,7}:|[+>-])`;
+const LINE_PREFIX = `(?:${[
+  String.raw` {0,8}\d{1,7}(?:${ARROW}|[:-]|(?=\t|\\))`,
+  String.raw`[\w./-]{1,128}(?:-\d{1,7}-|:\d{1,7}:)`,
+  '[+>-]',
+].join('|')})`;
 const LINE_BREAK = String.raw`(?:\r?\n|(?:\\{1,4}r)?\\{1,4}n)${LINE_PREFIX}?`;
 const NEXT_LINE = `${LINE_BREAK}${GAP}`;
 const BLANK = `${SPACE}{0,2}(?:${NEXT_LINE})?`;
 const NAME_END = String.raw`(?:${QUOTE})?\]?`;
 const BEFORE_LITERAL = String.raw`(?:[bru@]|\[\]byte\()?(?=${QUOTE})`;
 /** A field that can stand between a name and its value. */
-const OTHER_FIELD = String.raw`(?:${QUOTE})?(?:type|sensitive|description)\b(?:[^\r\n\\{},]|\\{1,7}"){1,160},?${BLANK}`;
+const OTHER_FIELD =
+  String.raw`(?:${QUOTE})?(?:type|sensitive|description)\b` +
+  String.raw`(?:[^\r\n\\{},]|\\{1,7}"){1,160},?${BLANK}`;
 
 /** What stands between a name and its value. The first shape that matches applies. */
 export const NAMED_SHAPES: readonly string[] = [
@@ -40,7 +46,8 @@ export const NAMED_SHAPES: readonly string[] = [
   // The password that follows a user in a pair.
   `(?<=auth) ?[=:] ?[([]${QUOTE}[\\w.@-]{1,64}${QUOTE}, ?(?=${QUOTE})`,
   // An assignment, a field, a header or a parameter, also with Markdown's emphasis.
-  `${NAME_END}(?:\\*\\*| \\d)?${GAP}(?:=>|={2,3} ?(?=${QUOTE})|[:?]?=|:(?!:)(?:\\*\\*)?)${GAP}(?:${BEFORE_LITERAL})?`,
+  `${NAME_END}(?:\\*\\*| \\d)?${GAP}` +
+    `(?:=>|={2,3} ?(?=${QUOTE})|[:?]?=|:(?!:)(?:\\*\\*)?)${GAP}(?:${BEFORE_LITERAL})?`,
   // The next argument of a call or a command, or the argument of a setter.
   `(?:${QUOTE},${BLANK}|\\()${BEFORE_LITERAL}`,
   // An option, a directive, a row of a table, or a sentence.
@@ -57,6 +64,9 @@ export interface PositionalShape {
 }
 
 const ARGUMENTS = String.raw`\b[^\r\n|;&]{0,200}`;
+const USER = String.raw`(?:${QUOTE})?[\w.@-]{0,64}:`;
+/** The port, the database and the user in a line of `.pgpass`. */
+const PGPASS_FIELDS = String.raw`:(?:\d{4,5}|\*):[\w*-]{1,63}:[\w.@*-]{1,63}:`;
 
 /** The places that reveal a password without naming it. */
 export const POSITIONAL_SHAPES: readonly PositionalShape[] = [
@@ -68,11 +78,11 @@ export const POSITIONAL_SHAPES: readonly PositionalShape[] = [
   },
   {
     kind: 'curl password',
-    before: String.raw`\bcurl${ARGUMENTS} (?:-u|--user) (?:${QUOTE})?[\w.@-]{0,64}:`,
+    before: String.raw`\bcurl${ARGUMENTS} (?:-u|--user) ${USER}`,
   },
   {
     kind: 'PostgreSQL password',
-    before: String.raw`[\w*]:(?:\d{4,5}|\*):[\w*-]{1,63}:[\w.@*-]{1,63}:`,
+    before: String.raw`[\w*]${PGPASS_FIELDS}`,
   },
   { kind: 'PowerShell password', before: `ConvertTo-SecureString (?:-String )?(?=${QUOTE})` },
   { kind: 'bearer token', before: 'Bearer ' },
@@ -80,4 +90,8 @@ export const POSITIONAL_SHAPES: readonly PositionalShape[] = [
 ];
 
 /** A quick search for the ends of those places. */
-export const POSITION_SIGN = String.raw`-(?:p ?|S(?:ecureS)?tring |a |u(?:ser)? (?:${QUOTE})?[\w.@-]{0,64}:)|:(?:\d{4,5}|\*):[\w*-]{1,63}:[\w.@*-]{1,63}:|B(?:Y|earer) `;
+export const POSITION_SIGN = [
+  `-(?:p ?|S(?:ecureS)?tring |a |u(?:ser)? ${USER})`,
+  PGPASS_FIELDS,
+  'B(?:Y|earer) ',
+].join('|');

@@ -27,7 +27,7 @@ const ISSUERS = FORMS.map((form) => {
 /** The name that identifies an Azure storage key is not a part of it. */
 const KEY_NAME = /^AccountKey=/;
 const SEPARATOR_BEFORE = /(?<=([\s\\"':=]{0,16}))/y;
-/** The secret of an application in Microsoft Entra ID has its mark after three random characters. */
+/** An application's secret in Microsoft Entra ID has its mark after three random characters. */
 const ENTRA_SECRET = /(?<![\w.~-])[\w.~-]{3}\dQ~[\w.~-]{31,34}(?![\w~-])/g;
 
 /** An AWS secret key has no prefix, so its name identifies it, or a key ID close to it. */

@@ -28,7 +28,7 @@ const NEXT_PART = /&&|<\/|\]\]>|[&;,](?:amp;)?(?:[a-z]+[\w.]*|[A-Z][A-Za-z_]{2,}
 /** The next key of a connection string can have a space, as `User ID` has. */
 const NEXT_KEY = /;(?:[A-Z][a-z]+|[A-Z]+)$/;
 const CLOSERS: Readonly<Record<string, string>> = { ')': '(', ']': '[', '}': '{' };
-/** An opening bracket further away is unlikely to be the one that a value's last character closes. */
+/** How far before a value a bracket can open that the value's last character closes. */
 const OPENER_DISTANCE_MAX = 200;
 
 /**
@@ -72,8 +72,8 @@ function bareLength(word: string, delimiter: string, before: string): number {
 
 /** Where a name follows one of these characters, the same character ends the value. */
 const LIST_ENDS: Readonly<Record<string, readonly RegExp[]>> = {
-  '?': [/[&#)]/],
-  '&': [/[&#)]/],
+  '?': [/[&)]/],
+  '&': [/[&)]/],
   ';': [/;/],
   ',': [/,/],
 };
