@@ -153,7 +153,7 @@ t.test('a random value in a secret’s variable is a finding that names the vari
   }
   const punctuated = `7${random(14)};(a),${random(6)}`;
   t.equal(find(`SECRET_KEY='${punctuated}'`)[0]?.value, punctuated, 'a quoted value is whole');
-  for (const whole of [punctuated, `${password}\\Zq81x`, `${password}'Zq81x`]) {
+  for (const whole of [`${password};Zq81x`, `${password}\\Zq81x`, `${password}'Zq81x`]) {
     t.equal(find(`SECRET_KEY=${whole}`)[0]?.value, whole, 'a part does not pass for the secret');
   }
   const [{ kind = '' } = {}] = find(`${'A'.repeat(99)}_KEY_BASE=${password}`);
