@@ -22,12 +22,11 @@ function microsecondsPerCall(): { first: number; later: number } {
   const bodies = requestTails({ messages: 161, screenshots: 0 }).map(
     (tail) => new JsonObject(Buffer.concat([head, tail])),
   );
-  const watch = new SecretWatch({ add: () => undefined });
+  const watch = new SecretWatch();
   const [first = 0, ...later] = bodies.map((body) => {
     const start = process.cpuUsage();
     for (let session = 0; session < SESSIONS; session += 1) {
-      const unscanned = watch.collect({ user: 'ann', teams: [] }, `${session}`, body, true);
-      watch.scan(unscanned, ['anthropic']);
+      watch.scan(`${session}`, body, {});
     }
     const { user, system } = process.cpuUsage(start);
     return (user + system) / SESSIONS;

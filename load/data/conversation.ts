@@ -71,6 +71,7 @@ export function requestTails(shape: ConversationShape): Buffer[] {
 }
 
 export interface ConversationRequest {
+  readonly session: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly body: Buffer;
 }
@@ -89,6 +90,6 @@ export function* conversations(tails: readonly Buffer[]): Generator<Conversation
     };
     const task = JSON.stringify({ role: 'user', content: `Fix the order ${session}.` });
     const head = Buffer.from(`{"model":"${MODEL}","messages":[${task}`);
-    for (const tail of tails) yield { headers, body: Buffer.concat([head, tail]) };
+    for (const tail of tails) yield { session, headers, body: Buffer.concat([head, tail]) };
   }
 }

@@ -2,6 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { GUARD_VERSION_PARAMETERS } from '#coding-agents/hooks/secret-placeholder.js';
 import { postJson } from '../data/devices.js';
 import { OTHER_CHECKOUT } from '../harness/device-auth-targets.js';
 import type { LoadOptions } from '../harness/options.js';
@@ -16,8 +17,17 @@ export interface RunningSetup {
   enrollmentToken(user: string): Promise<string>;
   /** One per connection, each for a different user. */
   readonly agentTokens: readonly string[];
+  /** Reports a tool call of that engineer's session, as the hook does. */
+  callHook(engineer: number, session: string): Promise<void>;
+  /** The devices whose sessions ran tools without their hook, from which nothing is hidden. */
+  flaggedDevices(): Promise<number>;
   /** The calls that the spend report counts. */
   recordedCalls(): Promise<number>;
+}
+
+interface Engineer {
+  readonly credential: string;
+  readonly agentToken: string;
 }
 
 export interface SetupVariant {
@@ -55,28 +65,52 @@ export async function startNewSetup(
   const adminToken = readFileSync(join(setup, 'secrets/admin-token'), 'utf8').trim();
   const enrollmentToken = async (user: string): Promise<string> =>
     (await postJson<{ token: string }>(`${api}/enrollment-tokens`, { user }, adminToken)).token;
-  const agentTokens: string[] = [];
+  const engineers: Engineer[] = [];
   for (let index = 0; index < options.connections; index += 1) {
-    agentTokens.push(await setUpEngineer(api, await enrollmentToken(`user-${index}`)));
+    engineers.push(await setUpEngineer(api, await enrollmentToken(`user-${index}`)));
   }
-  const recordedCalls = async (): Promise<number> => {
+  const read = async <Body>(path: string): Promise<Body> => {
     const headers = { authorization: `Bearer ${adminToken}` };
-    const response = await fetch(`${api}/spend`, { headers });
-    return ((await response.json()) as { total: { calls: number } }).total.calls;
+    return (await fetch(`${api}${path}`, { headers })).json() as Promise<Body>;
   };
   return {
     server,
     gatewayUrl: server.ready.gatewayUrl ?? '',
     enrollmentToken,
-    agentTokens,
-    recordedCalls,
+    agentTokens: engineers.map(({ agentToken }) => agentToken),
+    callHook: async (engineer, session) => {
+      await postJson(`${api}/hooks/calls`, hookCallOf(session), engineers[engineer]?.credential);
+    },
+    flaggedDevices: async () => {
+      const { problems } = await read<{ problems: { code: string }[] }>('/overview');
+      return problems.filter(({ code }) => code === 'hook_missing').length;
+    },
+    recordedCalls: async () => (await read<{ total: { calls: number } }>('/spend')).total.calls,
   };
 }
 
-async function setUpEngineer(api: string, token: string): Promise<string> {
+async function setUpEngineer(api: string, token: string): Promise<Engineer> {
   const post = postJson<Record<string, string>>;
-  const { credential } = await post(`${api}/enroll`, { token, name: 'laptop', platform: 'linux' });
+  const { credential = '' } = await post(`${api}/enroll`, {
+    token,
+    name: 'laptop',
+    platform: 'linux',
+  });
   const wanted = { agent: 'claude-code', audiences: ['halo:gateway'] };
-  const url = `${api}/agent-credentials?guard=0123abcd&guard_version=2`;
-  return (await post(url, wanted, credential))['access_token'] ?? '';
+  const query = new URLSearchParams({ guard: '0123abcd', ...GUARD_VERSION_PARAMETERS });
+  const issued = await post(`${api}/agent-credentials?${query}`, wanted, credential);
+  return { credential, agentToken: issued['access_token'] ?? '' };
+}
+
+function hookCallOf(session: string): object {
+  const path = '/srv/shop/src/order.ts';
+  return {
+    agent: 'claude-code',
+    session,
+    tool: 'Read',
+    directory: '/srv/shop',
+    project: '/srv/shop',
+    arguments: { file_path: path },
+    actions: [{ action: 'file:read', resource: path }],
+  };
 }

@@ -21,6 +21,8 @@ export interface FindingReport {
   readonly agent?: string | undefined;
   readonly session?: string | undefined;
   readonly tool?: string | undefined;
+  /** The file that the tool read, or a shortened form of its command. */
+  readonly place?: string | undefined;
   readonly provider: string;
   /** The secret's SHA-256, in hex. It must not be stored or logged. */
   readonly digest: string;

@@ -29,6 +29,8 @@ const WARM_UP_CALLS = 6_000;
 const OF_BARE_MAX = 2.3;
 const HIDING_CPU_MAX = 1.15;
 const RECORDED_WITHIN_MS = 15_000;
+/** The server takes a session for one without a hook after 30 seconds without a hook call. */
+const HOOK_EVERY_MS = 15_000;
 const PATH = '/v1/messages?beta=true';
 const KINDS: Record<Kind, ConversationShape & { connections?: number }> = {
   text: { messages: 161, screenshots: 0 },
@@ -43,13 +45,31 @@ interface Target extends Measurable {
   readonly calls: Calls;
 }
 
+/**
+ * Calls the hook as rarely as the server accepts, because a gateway hides no secrets from a session
+ * without one. A call for each tool would count the hook's CPU time as the model call's.
+ */
+function hookCaller(setup: RunningSetup): (engineer: number, session: string) => void {
+  const latest = new Map<number, { readonly session: string; readonly atMs: number }>();
+  return (engineer, session) => {
+    const last = latest.get(engineer);
+    const atMs = performance.now();
+    if (last?.session === session && atMs - last.atMs < HOOK_EVERY_MS) return;
+    latest.set(engineer, { session, atMs });
+    // A failed call leaves its device flagged, which fails the run.
+    setup.callHook(engineer, session).catch(() => undefined);
+  };
+}
+
 function targetOf(setup: RunningSetup, server: ServerProcess, kind: Kind): Target {
   const { agentTokens } = setup;
   const { connections = agentTokens.length, ...shape } = KINDS[kind];
   const tails = requestTails(shape);
   const engineers = agentTokens.map(() => conversations(tails));
+  const callHook = server === setup.server ? hookCaller(setup) : undefined;
   const request: Calls['request'] = (connection) => {
-    const { headers, body } = (engineers[connection] ?? conversations(tails)).next().value;
+    const { session, headers, body } = (engineers[connection] ?? conversations(tails)).next().value;
+    callHook?.(connection, session);
     const authorization = `Bearer ${agentTokens[connection]}`;
     return { method: 'POST', path: PATH, headers: { ...headers, authorization }, body };
   };
@@ -150,6 +170,7 @@ export async function runConversation(
     verdicts: [
       ...mandatoryVerdicts(measured),
       verdict('miscounted calls', miscounted, ['at most', 0, ''], true),
+      verdict('devices without their hook', await setup.flaggedDevices(), ['at most', 0, ''], true),
       verdict('CPU / bare proxy', facts.ofBare, ['at most', OF_BARE_MAX, ' ×']),
       verdict('CPU with hideSecrets / without', hidingCpu, ['at most', HIDING_CPU_MAX, ' ×']),
       ...(litellmCpu === undefined || litellmFirstByte === undefined

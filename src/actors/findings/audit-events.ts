@@ -1,11 +1,14 @@
 /** Audit events for secrets and safety stops. They hold no part of a secret or a conversation. */
+import { operation } from '#client/api/operations.js';
 import type { AuditEventTable } from '#storage/writes/audit-event-kinds.js';
+import { type Redo, repeatOf } from '#storage/writes/redo.js';
 
 const SUBJECT = {
   finding: 'finding ID, which includes a keyed hash of the secret',
   secretKind: 'what it is, such as `GitHub token`',
   user: 'the user whose call contained it, or null',
 } as const;
+const MARK = { ...SUBJECT, everyone: 'whether the mark covers every user’s calls' } as const;
 
 export const findingAuditEvents = {
   'finding.opened': {
@@ -36,6 +39,26 @@ export const findingAuditEvents = {
     data: { ...SUBJECT, resolution: '`rotated` or `harmless`' },
     sentence: '{by} closed the finding of a secret ({secretKind}) as {resolution}',
     restore: { harmless: 'The finding is open again.' },
+  },
+  'finding.marked': {
+    when: 'A value was marked as harmless, so gateways neither hide nor report it.',
+    by: ['admin', 'user'],
+    data: MARK,
+    sentence: '{by} marked a value ({secretKind}) as harmless',
+    restore: { harmless: 'The value is treated as a secret again.' },
+  },
+  'finding.unmarked': {
+    when: 'A value lost its mark as harmless.',
+    by: ['admin', 'user'],
+    data: MARK,
+    sentence: '{by} removed the mark of a harmless value ({secretKind})',
+    restore: {
+      repeated: ({ text }): Redo[] => {
+        const path = { id: text('finding') };
+        const request = operation('DELETE /api/v1/secret-findings/{id}/harmless', { path });
+        return [repeatOf('unmark', path.id, request)];
+      },
+    },
   },
   'conversation.stopped': {
     when: 'A provider’s safety system stopped a conversation. Recorded once a day per session.',

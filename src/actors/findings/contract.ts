@@ -4,6 +4,7 @@ import type { FindingReport } from '#client/secret-findings.js';
 import type { KeyPage } from '#http/routes/paging.js';
 import type { Info } from '#http/schema/info.js';
 import { actor, read, write } from '#runtime/actors/contract.js';
+import type { Fingerprints } from '#secrets/fingerprints.js';
 import type { ByAdmin } from '#storage/writes/idempotency.js';
 import type { finding, RESOLUTIONS } from './schemas.js';
 
@@ -12,6 +13,7 @@ export type Finding = Info<typeof finding>;
 export interface NoteFinding extends Omit<FindingReport, 'digest'> {
   /** The finding's ID under each of the server's keys, beginning with the current one. */
   readonly ids: readonly [string, ...string[]];
+  readonly sealedFingerprints: string;
   readonly by: Party;
 }
 
@@ -22,6 +24,17 @@ export interface CloseFinding extends ByAdmin {
   readonly resolution: (typeof RESOLUTIONS)[number];
   /** Set for a user who may close only their own findings. */
   readonly ofUser?: string | undefined;
+  /** Those of a harmless value. Without them, an open finding is closed, but not marked. */
+  readonly fingerprints?: Fingerprints | undefined;
+  readonly isForEveryone: boolean;
+}
+
+export type UnmarkValue = Pick<CloseFinding, 'id' | 'ofUser' | keyof ByAdmin>;
+
+export interface FingerprintKey {
+  readonly key: string;
+  /** It changes whenever a value is marked as harmless, or loses its mark. */
+  readonly version: string;
 }
 
 export type ListFindings = KeyPage & { readonly user?: string | undefined };
@@ -50,6 +63,13 @@ export const secretFindings = actor(
     list: read<ListFindings, readonly Finding[]>(),
     /** Likewise, the secrets that gateways have hidden, and that no provider has received. */
     listHidden: read<ListFindings, readonly Finding[]>(),
+    /** Likewise, the findings whose values were marked as harmless. */
+    listHarmless: read<ListFindings, readonly Finding[]>(),
+    harmlessFingerprints: read<void, readonly string[]>(),
+    sealedFingerprints: read<string, string | null>(),
+    fingerprintKey: read<void, FingerprintKey | null>(),
+    /** Stores the key unless there is one, and returns the stored key. */
+    createFingerprintKey: write<string, FingerprintKey>(),
     /** The safety stops of the 24 hours before the given time, newest first. */
     stops: read<number, readonly SafetyStop[]>(),
     /** Records a safety stop. A conversation's further stops within a day are ignored. */
@@ -58,6 +78,8 @@ export const secretFindings = actor(
      * Records a finding. It returns `full`, and stores none, if the user has too many open ones.
      */
     note: write<NoteFinding, NoteOutcome>(),
+    /** Closes an open finding. As harmless, it also marks the value, which may be a hidden one. */
     close: write<CloseFinding, Finding>(),
+    unmark: write<UnmarkValue, Finding>(),
   },
 );

@@ -5,6 +5,7 @@
 
 import { createHmac, hash } from 'node:crypto';
 import { FINDING_PREFIX, type FindingReport } from '#client/secret-findings.js';
+import { ownerOf } from '#secrets/fingerprints.js';
 
 const OWNER_LENGTH = 24;
 const HASH_LENGTH = 24;
@@ -15,9 +16,8 @@ export function isFindingId(text: string): boolean {
 }
 
 /** Returns the hash of a finding's owner: its user, or else the agent that acts for no user. */
-export function ownerIdOf({ user, agent }: Pick<FindingReport, 'user' | 'agent'>): string {
-  const owner = user === undefined ? `agent ${agent}` : `user ${user}`;
-  return hash('sha256', owner, 'hex').slice(0, OWNER_LENGTH);
+export function ownerIdOf(caller: Pick<FindingReport, 'user' | 'agent'>): string {
+  return hash('sha256', ownerOf(caller), 'hex').slice(0, OWNER_LENGTH);
 }
 
 export function ownerIdIn(findingId: string): string {

@@ -5,6 +5,7 @@
  */
 
 import { defineModule } from '#storage/writes/module.js';
+import { BY_EVENTS } from '#storage/writes/stored-data.js';
 import { findingAuditEvents } from './audit-events.js';
 import { secretFindings } from './contract.js';
 import { secretFormatsFile } from './settings.js';
@@ -19,6 +20,9 @@ export const findingsModule = defineModule({
       'open-findings': FINDINGS,
       'closed-findings': FINDINGS,
       'hidden-findings': FINDINGS,
+      'finding-details': FINDINGS,
+      'harmless-values': BY_EVENTS,
+      'fingerprint-key': { harmless: 'A server creates a missing key, which no mark depends on.' },
       'safety-stops': { reported: 'the list of stopped conversations' },
     },
   },
@@ -26,7 +30,9 @@ export const findingsModule = defineModule({
   // Each write lists the audit events that it records.
   writes: {
     note: ['finding.opened'],
-    close: ['finding.closed'],
+    close: ['finding.closed', 'finding.marked'],
+    unmark: ['finding.unmarked'],
+    createFingerprintKey: 'The key is created once, and changes no access.',
     noteStop: ['conversation.stopped'],
   },
 });

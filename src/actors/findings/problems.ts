@@ -3,8 +3,22 @@ import { problems } from '#runtime/problem.js';
 export const findingProblems = problems({
   finding_not_found: {
     status: 404,
-    title: 'No such open finding',
-    meaning: 'No open finding of a secret has this ID, or it belongs to another user.',
-    usualCause: 'It has been closed already. `halo finding` lists the open ones.',
+    title: 'No such finding',
+    meaning: 'No finding with this ID allows the change, or the finding belongs to another user.',
+    usualCause:
+      'It has been closed already, or it is only hidden. `halo finding` lists the open ones.',
+  },
+  finding_not_markable: {
+    status: 409,
+    title: 'The value cannot be marked yet',
+    meaning: 'Halos has no fingerprint of this value, so gateways could not recognize it.',
+    usualCause:
+      'No gateway has reported it since an upgrade or a key rotation. Have the agent read it again.',
+  },
+  too_many_harmless_values: {
+    status: 409,
+    title: 'Too many harmless values',
+    meaning: 'At most 200 values from one user’s calls can be marked as harmless.',
+    usualCause: '`halo finding list --harmless` lists them, and `halo finding unmark` removes one.',
   },
 });

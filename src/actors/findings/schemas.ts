@@ -14,6 +14,7 @@ const origin = {
     name('The tool whose result had it, `a user message`, `the instructions` or `the settings`.'),
   ),
   provider: name('The provider that received it, or from which it was hidden.'),
+  place: optional(name('The file that the tool read, or a shortened form of its command.')),
 };
 
 export const findingId = name('The finding’s ID, which includes a keyed hash of the secret.');
@@ -31,6 +32,13 @@ export const finding = fields({
   foundAt: time('When a gateway first reported it.'),
   /** Set on a user's newest finding if later ones were not recorded, because the list was full. */
   hasMore: optional(boolean()),
+  harmless: optional(
+    fields({
+      everyone: yesOrNo('The mark covers every user’s calls, not only those of `user`.'),
+      markedBy: name('The user or admin token that marked the value.'),
+      markedAt: time('When the value was marked.'),
+    }),
+  ),
 });
 
 export const resolution = word(RESOLUTIONS, 'Whether the secret was replaced, or needs no action.');

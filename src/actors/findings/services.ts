@@ -1,7 +1,9 @@
-/** Gives routes `findingIds`, which computes a finding's IDs with the server's keys. */
+/** Gives routes the functions that need the server's keys to identify a secret. */
 
 import type { FindingReport } from '#client/secret-findings.js';
 import type { RouteContext } from '#http/routes/route.js';
+import { Seal } from '#identity/seal.js';
+import type { Random } from '#runtime/random.js';
 import type { NoteFinding } from './contract.js';
 import { findingIdOf } from './ids.js';
 
@@ -11,17 +13,25 @@ declare module '#http/routes/route.js' {
      * Returns a finding's ID under each key, so that it is still recognized after a key rotation.
      */
     readonly findingIds: (report: FindingReport) => NoteFinding['ids'];
+    /** Encrypts the fingerprints that are stored with a finding. */
+    readonly findingSeal: Seal;
   }
 }
 
 export function createFindingServices(thread: {
-  readonly findings: { readonly current: Uint8Array; readonly others: readonly Uint8Array[] };
-}): Pick<RouteContext, 'findingIds'> {
-  const { current, others } = thread.findings;
+  readonly findings: {
+    readonly current: Uint8Array;
+    readonly others: readonly Uint8Array[];
+    readonly sealing: readonly Uint8Array[];
+  };
+  readonly random: Random;
+}): Pick<RouteContext, 'findingIds' | 'findingSeal'> {
+  const { current, others, sealing } = thread.findings;
   return {
     findingIds: (report) => [
       findingIdOf(report, current),
       ...others.map((key) => findingIdOf(report, key)),
     ],
+    findingSeal: new Seal(sealing, thread.random),
   };
 }

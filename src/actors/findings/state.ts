@@ -2,7 +2,7 @@
  * Stores findings: secrets that gateways have seen in model calls. A finding is open if the secret
  * reached a provider, hidden if the gateway replaced it first, and closed once a user has dealt
  * with it. Each owner (a user or an agent) has three documents: the open findings, the IDs of the
- * closed ones, and the hidden ones.
+ * closed ones, and the hidden ones. `details.ts` and `harmless.ts` add one more each.
  */
 
 import { OPEN_FINDINGS_MAX } from '#client/secret-findings.js';
@@ -11,7 +11,16 @@ import { DAY_MS } from '#runtime/time/units.js';
 import type { DocumentKey, Store } from '#storage/store.js';
 import { DocumentKind } from '#storage/writes/document-kind.js';
 import type { OpenUnitOfWork } from '#storage/writes/unit-of-work.js';
-import type { CloseFinding, Finding, ListFindings, NoteFinding, NoteOutcome } from './contract.js';
+import type {
+  CloseFinding,
+  Finding,
+  ListFindings,
+  NoteFinding,
+  NoteOutcome,
+  UnmarkValue,
+} from './contract.js';
+import { DETAILS, detailsOf, putDetails, withPlaces } from './details.js';
+import { MARKS, mark, unmark, withoutFingerprint } from './harmless.js';
 import { ownerIdIn, ownerIdOf } from './ids.js';
 import { findingProblems } from './problems.js';
 
@@ -29,11 +38,15 @@ const HIDDEN = new DocumentKind<Finding[]>('hidden-findings', CLOSED_KEPT_MS);
 
 export function documentsOf(findingId: string): DocumentKey[] {
   const owner = ownerIdIn(findingId);
-  return [OPEN.key(owner), CLOSED.key(owner), HIDDEN.key(owner)];
+  return [OPEN, CLOSED, HIDDEN, DETAILS, MARKS].map((kind) => kind.key(owner));
 }
 
-export function listFindings(store: Store, page: ListFindings): Promise<Finding[]> {
-  return pageOf(OPEN, store, page);
+export async function listFindings(store: Store, page: ListFindings): Promise<Finding[]> {
+  return withPlaces(store, await pageOf(OPEN, store, page));
+}
+
+export async function listHarmless(store: Store, page: ListFindings): Promise<Finding[]> {
+  return (await pageOf(MARKS, store, page)).map(withoutFingerprint);
 }
 
 export async function listHidden(store: Store, page: ListFindings): Promise<Finding[]> {
@@ -45,7 +58,7 @@ export async function listHidden(store: Store, page: ListFindings): Promise<Find
     if (hidden.length < page.limit) break;
     after = hidden.at(-1)?.id ?? '';
   }
-  return found.slice(0, page.limit);
+  return withPlaces(store, found.slice(0, page.limit));
 }
 
 /**
@@ -60,11 +73,11 @@ async function leakedIds(store: Store, owners: readonly string[]): Promise<Set<s
   ]);
 }
 
-async function pageOf(
-  kind: DocumentKind<Finding[]>,
+async function pageOf<Item extends Finding>(
+  kind: DocumentKind<Item[]>,
   store: Store,
   { user, after, limit }: ListFindings,
-): Promise<Finding[]> {
+): Promise<Item[]> {
   // The cursor's owner can have further findings, so the list begins just before their document.
   const documents = await (user === undefined
     ? kind.list(store, ownerIdIn(after).slice(0, -1), limit + 1)
@@ -76,8 +89,27 @@ async function pageOf(
     .slice(0, limit);
 }
 
-/** Stores a reported secret as open or hidden. A hidden secret that later leaks becomes open. */
+/** Stores a reported secret with its details, which a known finding gets too if it lacks them. */
 export function noteFinding(unit: OpenUnitOfWork, input: NoteFinding): NoteOutcome {
+  const { sealedFingerprints, place: reportedPlace, ...report } = input;
+  const owner = ownerIdIn(report.ids[0]);
+  const marks = MARKS.get(unit, owner) ?? [];
+  if (marks.some(({ id }) => report.ids.includes(id))) return 'known';
+  const outcome = storeFinding(unit, report);
+  const listed = [...(OPEN.get(unit, owner) ?? []), ...(HIDDEN.get(unit, owner) ?? [])];
+  const { id } = listed.find((one) => report.ids.includes(one.id)) ?? {};
+  if (id !== undefined && (outcome === 'new' || detailsOf(unit, id) === undefined)) {
+    const place = reportedPlace && unit.evidence.mask('place', reportedPlace);
+    putDetails(unit, id, { sealedFingerprints, place }, [...listed, ...marks]);
+  }
+  return outcome;
+}
+
+/** Stores a secret as open or hidden. A hidden secret that later leaks becomes open. */
+function storeFinding(
+  unit: OpenUnitOfWork,
+  input: Omit<NoteFinding, 'sealedFingerprints' | 'place'>,
+): NoteOutcome {
   const { ids, by, hidden, ...report } = input;
   const [id] = ids;
   const owner = ownerIdIn(id);
@@ -103,8 +135,7 @@ export function noteFinding(unit: OpenUnitOfWork, input: NoteFinding): NoteOutco
     if (!wasHidden) HIDDEN.put(unit, owner, [...allHidden, finding].slice(-HIDDEN_MAX));
     return wasHidden ? 'known' : 'new';
   }
-  if (wasHidden && otherHidden.length === 0) unit.deleteDocument(HIDDEN.key(owner));
-  else if (wasHidden) HIDDEN.put(unit, owner, otherHidden);
+  if (wasHidden) putList(unit, HIDDEN, owner, otherHidden);
   if (open.length >= OPEN_FINDINGS_MAX) {
     if (!open.some(({ hasMore }) => hasMore)) OPEN.put(unit, owner, markedIncomplete(open));
     return 'full';
@@ -136,19 +167,55 @@ function markedIncomplete(open: readonly Finding[]): Finding[] {
 }
 
 export function closeFinding(unit: OpenUnitOfWork, input: CloseFinding): Finding {
-  const { id, resolution, ofUser, by } = input;
+  const { id, resolution, ofUser, fingerprints, isForEveryone } = input;
   const owner = ownerIdIn(id);
-  const open = OPEN.get(unit, owner) ?? [];
-  const finding = open.find((one) => one.id === id);
-  if (finding === undefined || (ofUser ?? finding.user) !== finding.user) {
-    throw problemError(findingProblems.finding_not_found);
+  const isWanted = (one: Finding) => one.id === id && (ofUser ?? one.user) === one.user;
+  const open = OPEN.get(unit, owner)?.find(isWanted);
+  if (open !== undefined) closeOpen(unit, open, input);
+  const hidden = HIDDEN.get(unit, owner) ?? [];
+  const marked = MARKS.get(unit, owner)?.filter(isWanted).map(withoutFingerprint).at(0);
+  const finding =
+    open ?? (resolution === 'harmless' ? (marked ?? hidden.find(isWanted)) : undefined);
+  if (finding === undefined) throw problemError(findingProblems.finding_not_found);
+  if (fingerprints === undefined) {
+    if (open !== undefined && !isForEveryone) return finding;
+    throw problemError(findingProblems.finding_not_markable);
   }
-  const others = open.filter((one) => one !== finding);
-  if (others.length === 0) unit.deleteDocument(OPEN.key(owner));
-  else OPEN.put(unit, owner, finding.hasMore ? markedIncomplete(others) : others);
-  const closed = [...(CLOSED.get(unit, owner) ?? []), id].slice(-CLOSED_MAX);
-  CLOSED.put(unit, owner, closed);
-  const data = { finding: id, secretKind: finding.kind, user: finding.user ?? null, resolution };
+  const place = detailsOf(unit, id)?.place;
+  const fingerprint = isForEveryone ? fingerprints.shared : fingerprints.own;
+  const result = mark(unit, { ...finding, ...(place && { place }) }, fingerprint, input);
+  const otherHidden = hidden.filter((one) => one.id !== id);
+  if (otherHidden.length < hidden.length) putList(unit, HIDDEN, owner, otherHidden);
+  return result;
+}
+
+function closeOpen(unit: OpenUnitOfWork, finding: Finding, { resolution, by }: CloseFinding): void {
+  const { id, kind, user = null } = finding;
+  const owner = ownerIdIn(id);
+  const others = (OPEN.get(unit, owner) ?? []).filter((one) => one.id !== id);
+  putList(unit, OPEN, owner, finding.hasMore ? markedIncomplete(others) : others);
+  CLOSED.put(unit, owner, [...(CLOSED.get(unit, owner) ?? []), id].slice(-CLOSED_MAX));
+  const data = { finding: id, secretKind: kind, user, resolution };
   unit.evidence.record({ kind: 'finding.closed', by, data });
+}
+
+/** Removes a value's mark, after which the value can cause a finding again. */
+export function unmarkValue(unit: OpenUnitOfWork, input: UnmarkValue): Finding {
+  const finding = unmark(unit, input);
+  const owner = ownerIdIn(finding.id);
+  const closed = CLOSED.get(unit, owner) ?? [];
+  const others = closed.filter((id) => id !== finding.id);
+  if (others.length < closed.length) putList(unit, CLOSED, owner, others);
   return finding;
+}
+
+/** An empty list has no document, because a page of documents must not come up short of items. */
+function putList<Item>(
+  unit: OpenUnitOfWork,
+  kind: DocumentKind<Item[]>,
+  owner: string,
+  items: Item[],
+): void {
+  if (items.length === 0) unit.deleteDocument(kind.key(owner));
+  else kind.put(unit, owner, items);
 }

@@ -33,8 +33,7 @@ import type { GatewayConfig } from './config/config.js';
 import { type Resolver, systemResolver } from './egress/destination.js';
 import { EgressProxy } from './egress/egress-proxy.js';
 import { Rejection } from './errors.js';
-import { FindingReports } from './findings/finding-reports.js';
-import { SecretWatch } from './findings/secret-watch.js';
+import { GatewaySecrets } from './findings/call-secrets.js';
 import { type Handler, Listener } from './http/listener.js';
 import { Buffers } from './http/request-body.js';
 import type { Limits } from './limits.js';
@@ -106,8 +105,7 @@ export class Gateway {
   private readonly buffers: Buffers;
   readonly modelState: ModelState;
   private readonly owners: StoredOwners;
-  private readonly findings: FindingReports;
-  private readonly secrets: SecretWatch;
+  private readonly secrets: GatewaySecrets;
   private readonly metrics: GatewayMetrics;
   private readonly routes = new Map<string, Handler>();
   private readonly generations = new Set<Generation>();
@@ -126,8 +124,7 @@ export class Gateway {
     this.calls = calls;
     const isUp = (): boolean => this.admission.outage.isUp;
     this.owners = new StoredOwners({ calls, stored: this.modelState.stored, isUp, clock, log });
-    this.findings = new FindingReports(calls, clock);
-    this.secrets = new SecretWatch(this.findings);
+    this.secrets = new GatewaySecrets(calls, isUp, clock);
     this.budgets = openUsage(parts);
     const config = following(() => this.config);
     const client = this.budgets;
@@ -211,8 +208,7 @@ export class Gateway {
   /** Builds the model and MCP routes for one version of the configuration. */
   private generationOf(config: GatewayConfig): Generation {
     const { serverUrls: urls, token, limits, clock, random, log } = this.parts;
-    const { admission, buffers, metrics, budgets: client } = this;
-    const secrets = config.secretNotices ? this.secrets : undefined;
+    const { admission, buffers, metrics, secrets, budgets: client } = this;
     const sampling = config.shadow && { ...config.shadow, skipsSecrets: config.secretNotices };
     const shadow = sampling ? new ShadowQueue(sampling, clock, random) : undefined;
     if (config.models.declared.some(({ release }) => release !== undefined)) {
@@ -283,7 +279,7 @@ export class Gateway {
       usage: this.budgets.counts,
       callRecords: this.budgets.callCounts,
       secretScans: this.secrets.counts,
-      findings: this.findings.counts,
+      findings: this.secrets.reports.counts,
       shadowJobs: this.current?.shadow?.counts ?? {},
     });
   }
@@ -302,7 +298,7 @@ export class Gateway {
     this.egress.close();
     const reported = Promise.race([this.releases?.close(), delay(systemClock, FLUSH_MS)]);
     const recorded = this.admission.outageReports.close(FLUSH_MS);
-    const found = this.findings.close(FLUSH_MS);
+    const found = this.secrets.close(FLUSH_MS);
     const left = this.process.leave(FLUSH_MS);
     await Promise.all([
       this.budgets.close({ timeoutMs: FLUSH_MS }),

@@ -65,17 +65,17 @@ export function markerOf(tag: string): string {
 
 /**
  * Returns the full placeholder. It explains itself to the model, because a client can reject an
- * edit of its line before any hook runs.
+ * edit of its line before any hook runs. `id` tells secrets apart, and is all that depends on one.
  */
-export function placeholderOf(kind: string, tag: string): string {
+export function placeholderOf(id: string, tag: string): string {
   return (
-    `[${markerOf(tag)}: Halos hides this ${kind} from you. The original is intact. ` +
-    'Do not copy this text or rewrite its line]'
+    `[${markerOf(tag)}_${id}: Halos hides this secret from you. Equal secrets have equal IDs. ` +
+    'The original is intact. Do not copy this text or rewrite its line]'
   );
 }
 
-export function shortPlaceholderOf(tag: string): string {
-  return `[${markerOf(tag)}]`;
+export function shortPlaceholderOf(id: string, tag: string): string {
+  return `[${markerOf(tag)}_${id}]`;
 }
 
 /** A quick test that needs no tag. */

@@ -21,7 +21,12 @@ function note(
   const kept = { kind: 'npm token', user, provider: 'anthropic', hidden };
   const report: FindingReport = { ...kept, digest: hash('sha256', secret) };
   const ids = keys.map((key) => findingIdOf(report, key)) as [string];
-  return ask(secretFindings).note({ ...kept, ids, by: { type: 'gateway', id: 'gw_1' } });
+  return ask(secretFindings).note({
+    ...kept,
+    ids,
+    sealedFingerprints: 'unreadable',
+    by: { type: 'gateway', id: 'gw_1' },
+  });
 }
 
 function list({ ask }: BackendReplica, user?: string, after = '', limit = 200) {
@@ -59,7 +64,7 @@ onEachBackend(
     const { id } = own.find(({ hasMore }) => hasMore)!;
     await one
       .ask(secretFindings)
-      .close({ id, resolution: 'harmless', by: { type: 'admin', id: 'a' } });
+      .close({ id, resolution: 'harmless', isForEveryone: false, by: { type: 'admin', id: 'a' } });
     t.equal((await list(two, 'ann')).filter(({ hasMore }) => hasMore).length, 1);
     t.equal(await note(two, 'ann', 'late'), 'new');
   },

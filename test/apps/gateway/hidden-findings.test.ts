@@ -1,18 +1,18 @@
 /** Which calls have their secrets hidden, and what their users and administrators learn. */
 import { gzipSync } from 'node:zlib';
 import t from 'tap';
-import { placeholderOf } from '#coding-agents/hooks/secret-placeholder.js';
 import { PATHS, requestFor } from '#test/fixtures/gateway/client.js';
 import { GatewaySite, WITHIN_MS } from '#test/fixtures/gateway/site.js';
 import { StandIn } from '#test/fixtures/gateway/stand-in.js';
 import { gitHubToken } from '#test/fixtures/generated-secrets.js';
 import { matches } from '#test/fixtures/match.js';
 import { eventually } from '#test/fixtures/programs/halo-server.js';
+import { InterceptingProxy } from '#test/fixtures/releases/intercepting-proxy.js';
+import { PLACEHOLDER, TAG } from './fixtures/hiding.js';
 
-const TAG = '0123abcd';
-const HIDDEN = placeholderOf('GitHub token', TAG);
+const HIDDEN = 'HIDDEN';
 const audiences = ['halo:gateway'];
-const personal = [{ agent: 'assistant', scope: ['read'], audiences, everyone: true }];
+const personal = [{ agent: 'claude-code', scope: ['read'], audiences, everyone: true }];
 const formats = [
   { name: 'Acme token', prefix: 'acme.', alphabet: 'digits', minLength: 16, maxLength: 20 },
 ];
@@ -28,18 +28,23 @@ function withSecret(secret: string, path: string = PATHS.chat) {
   return { path, body: requestFor(path === PATHS.chat ? 'chat' : 'messages', { messages }) };
 }
 
+/** The user's text as the provider last got it, with one word for each placeholder. */
+function received(): string {
+  return provider.last.json.messages[0].content.replace(PLACEHOLDER, HIDDEN);
+}
+
 async function engineer() {
   const { user, credential } = await site.device();
   const tokenWith = async (query: string): Promise<string> => {
-    const sent = { token: credential, body: { agent: 'assistant', audiences } };
+    const sent = { token: credential, body: { agent: 'claude-code', audiences } };
     return (await server.call('POST', `/api/v1/agent-credentials${query}`, sent)).json.access_token;
   };
   const list = async (state: string): Promise<any[]> =>
     (await server.admin('GET', `/api/v1/secret-findings?user=${user}&state=${state}`)).json.items;
   const until = (state: string) =>
     eventually(async () => (await list(state)).length > 0, WITHIN_MS, `a finding that is ${state}`);
-  const notices = async () => {
-    const prompt = { token: credential, body: { agent: 'claude-code' } };
+  const notices = async (session?: string) => {
+    const prompt = { token: credential, body: { agent: 'claude-code', session } };
     return (await server.call('POST', '/api/v1/hooks/prompts', prompt)).json.notices;
   };
   const guarded = await tokenWith(`?guard=${TAG}&guard_version=2`);
@@ -75,7 +80,7 @@ t.test(
     ] as const) {
       for (const path of [PATHS.chat, PATHS.messages, `${PATHS.messages}/count_tokens`]) {
         t.equal((await gateway.call(token, withSecret(secret, path))).outcome, '200');
-        t.equal(provider.last.json.messages[0].content, `Use ${expected}`);
+        t.equal(received(), `Use ${expected}`);
       }
     }
   },
@@ -90,16 +95,16 @@ t.test('a hidden secret needs no rotation, until it also reaches a provider', as
   matches(t, await list('hidden'), [{ kind: 'GitHub token', tool: 'a user message' }]);
   t.strictSame(await list('open'), []);
   const [told] = await notices();
-  matches(t, await notices(), [{ id: told.id, text: /needs no rotation/ }]);
+  matches(t, await notices(), [{ id: told.id, text: /No rotation is needed/ }]);
 
   await gateway.call(unguarded, sent);
   await until('open');
   t.strictSame(await list('hidden'), []);
-  matches(t, await notices(), [{ text: /Rotate that GitHub token/ }]);
+  matches(t, await notices(), [{ text: /GitHub token.*Rotate it/ }]);
   t.not((await notices())[0].id, told.id, 'the second notice is shown too');
 });
 
-t.test('a secret in a permission rule stays, and is reported for any caller', async (t) => {
+t.test('a secret in a permission rule is hidden, or else reported', async (t) => {
   const gateway = await site.gateway(t, { config });
   const rules = { allow: [{ rule: `Bash(GH_TOKEN=${gitHubToken('rule')} gh pr list)` }] };
   const safeguards = [{ classifier_context: { rules } }];
@@ -107,8 +112,10 @@ t.test('a secret in a permission rule stays, and is reported for any caller', as
     const user = await engineer();
     const body = requestFor('messages', { safeguards });
     await gateway.call(user[kind], { path: PATHS.messages, body });
-    t.strictSame(provider.last.json.safeguards, safeguards);
-    await user.until('open');
+    const sent = JSON.stringify(provider.last.json.safeguards);
+    t.equal(sent.replace(PLACEHOLDER, gitHubToken('rule')), JSON.stringify(safeguards));
+    t.equal(sent.includes('ghp_'), kind === 'unguarded');
+    await user.until(kind === 'guarded' ? 'hidden' : 'open');
     matches(t, await user.notices(), [{ text: /saved permission rule/ }], kind);
   }
 });
@@ -118,10 +125,7 @@ t.test('a company’s own format is hidden, reported and masked', async (t) => {
   const { guarded, unguarded, list, until } = await engineer();
   const secret = 'acme.90817263540918273';
   await gateway.call(guarded, withSecret(`${secret}, not acme.908172 or acmex90817263540918273`));
-  t.equal(
-    provider.last.json.messages[0].content,
-    `Use ${placeholderOf('Acme token', TAG)}, not acme.908172 or acmex90817263540918273`,
-  );
+  t.equal(received(), `Use ${HIDDEN}, not acme.908172 or acmex90817263540918273`);
   await gateway.call(unguarded, withSecret(secret));
   await until('open');
   matches(t, await list('open'), [{ kind: 'Acme token' }]);
@@ -161,7 +165,7 @@ t.test('the fallback, the shadow worker and a second process get the same bytes'
   await gateway.call(guarded, sent);
   await eventually(() => other.calls.length === 2, WITHIN_MS, 'the shadow job');
   const served = provider.last;
-  t.equal(served.json.messages[0].content, `Use ${HIDDEN}`);
+  t.equal(received(), `Use ${HIDDEN}`);
   t.strictSame([other.calls[0]!.json, other.last.json.request], [served.json, served.json]);
   await (await site.gateway(t, { config })).call(guarded, sent);
   t.ok(provider.last !== served && provider.last.body.equals(served.body));
@@ -176,4 +180,122 @@ t.test('a compressed body is not forwarded unread', async (t) => {
     t.equal(reply.outcome, '400 request_invalid');
   }
   t.equal(provider.calls.length, sent);
+});
+
+t.test('a placeholder tells secrets apart, and differs between users', async (t) => {
+  const gateway = await site.gateway(t, { config });
+  const [ann, bob] = [await engineer(), await engineer()];
+  const seen = async ({ guarded }: typeof ann, name: string) => {
+    await gateway.call(guarded, withSecret(gitHubToken(name)));
+    return provider.last.json.messages[0].content;
+  };
+  const first = await seen(ann, 'one');
+  t.equal(await seen(ann, 'one'), first);
+  t.equal(new Set([first, await seen(ann, 'two'), await seen(bob, 'one')]).size, 3);
+});
+
+t.test('a session gets one line about its own secrets, with their file', async (t) => {
+  const gateway = await site.gateway(t, { config });
+  const { guarded, unguarded, list, notices } = await engineer();
+  const read = (token: string, session: string) => {
+    const content = [1, 2, 3].map((at) => gitHubToken(`${session} ${at}`)).join('\n');
+    const called = {
+      type: 'tool_use',
+      id: 'a',
+      name: 'Read',
+      input: { file_path: '/a/shop/.env' },
+    };
+    const messages = [
+      { role: 'assistant', content: [called] },
+      { role: 'user', content: [{ type: 'tool_result', tool_use_id: 'a', content }] },
+    ];
+    const body = requestFor('messages', { messages });
+    return gateway.call(token, {
+      path: PATHS.messages,
+      body,
+      headers: { 'x-halo-session': session },
+    });
+  };
+  await read(guarded, 'hiding');
+  await read(unguarded, 'leaking');
+  await eventually(async () => (await list('open')).length === 3, WITHIN_MS, 'the findings');
+  const start = 'A secret (GitHub token) in “shop/.env” and 2 more';
+  matches(t, await notices('hiding'), [
+    { session: 'hiding', text: `${start} were hidden from the model. No rotation is needed:` },
+  ]);
+  const text = `${start} reached the model provider anthropic. Rotate them, then close the findings:`;
+  matches(t, await notices('leaking'), [{ session: 'leaking', text }]);
+  t.strictSame(await notices('another'), []);
+  matches(t, await notices(), [{ text }], 'the status lists every leak');
+});
+
+t.test('a value marked as harmless is neither hidden nor reported, until unmarked', async (t) => {
+  const gateway = await site.gateway(t, { config });
+  const [ann, bob] = [await engineer(), await engineer()];
+  const fixture = gitHubToken('fixture');
+  const isSentBy = async (token: string) => {
+    await gateway.call(token, withSecret(fixture));
+    return received() === `Use ${fixture}`;
+  };
+  t.notOk(await isSentBy(ann.guarded));
+  await ann.until('hidden');
+  const [{ id }] = await ann.list('hidden');
+  const path = `/api/v1/secret-findings/${id}`;
+  const body = { resolution: 'harmless' };
+  for (const token of [ann.guarded, ann.credential]) {
+    t.equal((await server.call('POST', `${path}/close`, { token, body })).status, 401, 'an agent');
+  }
+  t.equal((await server.admin('POST', `${path}/close`, { resolution: 'rotated' })).status, 404);
+
+  await server.admin('POST', `${path}/close`, body);
+  await eventually(() => isSentBy(ann.guarded), WITHIN_MS, 'the mark');
+  t.notOk(await isSentBy(bob.guarded), 'it is still hidden for another user');
+  await server.admin('POST', `${path}/close`, { ...body, everyone: true });
+  await eventually(() => isSentBy(bob.guarded), WITHIN_MS, 'the mark for everyone');
+  await isSentBy(bob.unguarded);
+  await gateway.call(bob.unguarded, withSecret(gitHubToken('real')));
+  await bob.until('open');
+  t.equal((await bob.list('open')).length, 1, 'only the real secret is reported');
+  matches(t, await ann.list('harmless'), [{ id, harmless: { everyone: true } }]);
+  t.strictSame(await ann.list('hidden'), []);
+
+  await server.admin('DELETE', `${path}/harmless`);
+  await eventually(async () => !(await isSentBy(ann.guarded)), WITHIN_MS, 'the removal');
+  await ann.until('hidden');
+  for (const kind of ['finding.marked', 'finding.unmarked']) {
+    const records = async () => (await server.admin('GET', `/api/v1/audit?kind=${kind}`)).text;
+    await eventually(async () => (await records()).includes(id), WITHIN_MS, kind);
+  }
+});
+
+t.test('no model sees a placeholder before the server knows its session', async (t) => {
+  const proxy = await InterceptingProxy.start(server.url);
+  t.teardown(() => proxy.stop());
+  const onOutage = { credentials: '1h', budgets: 'allow' };
+  const serverUrls = [proxy.url];
+  const gateway = await site.gateway(t, { config: { onOutage }, serverUrls, isPatient: true });
+  const { guarded } = await engineer();
+  const send = (session: string) =>
+    gateway.call(guarded, {
+      ...withSecret(gitHubToken('late')),
+      headers: { 'x-halo-session': session },
+    });
+  const isReport = (call: string) => call.endsWith('/hiding-sessions');
+  const sent = provider.calls.length;
+  proxy.intercept = (call) => (isReport(call) ? 'lose' : undefined);
+  const rejected = await send('first');
+  t.equal(rejected.outcome, '503 control_plane_unavailable');
+  t.equal(rejected.headers['x-should-retry'], 'true');
+  t.equal(provider.calls.length, sent);
+  proxy.intercept = undefined;
+  t.equal((await send('first')).outcome, '200');
+
+  proxy.intercept = () => 'lose';
+  t.equal((await send('second')).outcome, '200', 'an outage lets the call pass');
+  t.equal(received(), `Use ${HIDDEN}`);
+  let isReported = false;
+  proxy.intercept = (call, moment) => {
+    isReported ||= isReport(call) && moment === 'after';
+  };
+  await eventually(() => isReported, WITHIN_MS, 'the report, without another call');
 });

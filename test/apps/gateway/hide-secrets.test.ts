@@ -3,23 +3,17 @@
 import { generateKeyPairSync } from 'node:crypto';
 import * as fc from 'fast-check';
 import t from 'tap';
-import { hideSecrets } from '#apps/gateway/findings/hide-secrets.js';
+import { scanBody } from '#apps/gateway/findings/scan-body.js';
 import { JsonObject } from '#apps/gateway/http/json-object.js';
-import { placeholderOf } from '#coding-agents/hooks/secret-placeholder.js';
 import type { OwnFormat } from '#secrets/own-formats.js';
 import { gitHubToken, randomText } from '../../fixtures/generated-secrets.js';
 import { matches } from '../../fixtures/match.js';
+import { brieflyHidden, HIDING, hidden, hide, PLACEHOLDER } from './fixtures/hiding.js';
 
-const TAG = '0123abcd';
 const TOKEN = gitHubToken('hidden');
-const HIDDEN = placeholderOf('GitHub token', TAG);
+const HIDDEN = hidden(TOKEN);
 const PASSWORD = `a1${randomText('password', 14)}`;
 const base64 = (text: string) => Buffer.from(text).toString('base64');
-
-function hide(body: object | string) {
-  const text = typeof body === 'string' ? body : JSON.stringify(body);
-  return hideSecrets(new JsonObject(Buffer.from(text)), TAG);
-}
 
 function hiddenText(text: string): string {
   return JSON.parse(hide({ input: text }).bytes.toString()).input;
@@ -97,7 +91,7 @@ t.test('a secret in any other field stays, and is reported as forwarded', async 
   const inTurn = (role: string, block: object) => ({ messages: [{ role, content: [block] }] });
   for (const request of [
     { metadata: { user_id: TOKEN } },
-    { tools: [{ name: 'deploy', description: `Uses ${TOKEN}` }] },
+    { tools: [{ name: 'deploy', input_schema: { default: TOKEN } }] },
     { a_new_field: [{ nested: TOKEN }] },
     { input: [{ type: 'a_new_item', id: 'a', note: TOKEN }] },
     { messages: [{ role: 'user', content: 'Hello', note: TOKEN }] },
@@ -118,9 +112,8 @@ t.test('a template in a URL stays, and so does the name of a company’s variabl
   const format = { name: 'key', prefix: 'KEY=', alphabet: 'hex', minLength: 16, maxLength: 64 };
   const textWith = (key: string) => `A_KEY=${key}\nKEY="${key}"\nKEY=0000000000000000`;
   const input = textWith('9f8e7d6c5b4a39281706');
-  const body = new JsonObject(Buffer.from(JSON.stringify({ input })));
-  const { bytes } = hideSecrets(body, TAG, [format as OwnFormat]);
-  t.equal(JSON.parse(`${bytes}`).input, textWith(placeholderOf('key', TAG)));
+  const { bytes } = hide({ input }, { formats: [format as OwnFormat] });
+  t.equal(JSON.parse(`${bytes}`).input, textWith(hidden('9f8e7d6c5b4a39281706')));
 });
 
 t.test('a field is excused only where it identifies an item or opens an MCP server', async (t) => {
@@ -136,7 +129,7 @@ t.test('a field is excused only where it identifies an item or opens an MCP serv
 t.test('a request without a secret keeps its buffer', async (t) => {
   for (const request of requestsWith('nothing', TOKEN)) {
     const body = new JsonObject(Buffer.from(JSON.stringify(request)));
-    t.equal(hideSecrets(body, TAG).bytes, body.bytes);
+    t.equal(scanBody(body, { hiding: HIDING }).bytes, body.bytes);
   }
 });
 
@@ -173,7 +166,8 @@ t.test('every other byte stays, however the JSON is written', async (t) => {
           `{"n":[1.50,{},[]],"\\u0063ontent"${gap}:[{"type":"text","text":${own}}],"role":"user"}`
         );
       });
-      return `{"seed":12345678901234567890,"messages":[${messages.join()}]}`;
+      const first = `{"role":"user","content":"${secretOf(TOKEN)}"}`;
+      return `{"seed":12345678901234567890,"messages":[${first},${messages.join()}]}`;
     };
     return hide(json((token) => token)).bytes.equals(Buffer.from(json(() => HIDDEN)));
   });
@@ -192,16 +186,17 @@ t.test('each form is replaced whole, and overlapping ones share a placeholder', 
     [`PW=${PASSWORD}\nURL=postgres://app:${PASSWORD}@db.acme.io/a`, 'URL password', PASSWORD],
     [`DB_PASSWORD="${PASSWORD}"\nmysql -p${PASSWORD}`, 'DB_PASSWORD value', PASSWORD],
   ] as const) {
-    const hidden = hiddenText(text);
-    t.equal(hidden, text.replaceAll(secret, placeholderOf(kind, TAG)));
-    t.equal(hiddenText(hidden), hidden, 'a placeholder is no secret');
+    const sent = hiddenText(text);
+    t.equal(sent, text.replaceAll(secret, hidden(secret)), kind);
+    t.equal(hiddenText(sent), sent, 'a placeholder is no secret');
   }
 });
 
 t.test('a private key is replaced with all its lines, also if its end is cut off', async (t) => {
   const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 1_024 });
   const pem = privateKey.export({ type: 'pkcs8', format: 'pem' }).toString().trim();
-  const placeholder = placeholderOf('private key', TAG);
+  const placeholder = hiddenText(pem);
+  t.equal(placeholder.replace(PLACEHOLDER, ''), '');
   for (const key of [
     pem,
     pem.replaceAll('\n', '\r\n'),
@@ -241,12 +236,12 @@ t.test('a secret that the model’s own output repeats is not called hidden', as
   matches(t, repeated(encoded, encoded).secrets, [{ hidden: undefined }], 'in base64');
   const later = Array.from({ length: 150 }, (_, at) => gitHubToken(`${at}`)).join(' ');
   const { secrets } = repeated(`${TOKEN} ${later}`, TOKEN);
-  t.equal(secrets.filter(({ hidden }) => !hidden).length, 1, 'before many others');
+  t.equal(secrets.filter((one) => !one.hidden).length, 1, 'before many others');
 });
 
 t.test('a password that is also an ordinary word is replaced only in its URL', async (t) => {
   const text = (password: string) => `postgres://app:${password}@db.acme.io in /srv/AcmeShop2`;
-  t.equal(hiddenText(text('AcmeShop2')), text(placeholderOf('URL password', TAG)));
+  t.equal(hiddenText(text('AcmeShop2')), text(hidden('AcmeShop2')));
 });
 
 t.test('a file of many variables does not let a later password through', async (t) => {
@@ -262,4 +257,107 @@ t.test('a long list is replaced whole, and grows little', async (t) => {
   t.notOk(bytes.includes('ghp_'));
   t.ok(bytes.length < text.length);
   t.equal(secrets.length, 101);
+});
+
+t.test('equal secrets have equal placeholders, and different ones differ', async (t) => {
+  const other = `b2${randomText('other', 14)}`;
+  const text = `A_PASSWORD=${PASSWORD}\nB_PASSWORD=${other}\nmysql://a:${PASSWORD}@db.acme.io`;
+  const [first, second, third] = hiddenText(text).match(PLACEHOLDER)!;
+  t.equal(first, third, 'whatever reveals the secret');
+  t.not(first, second);
+  const [plain, withNewline] = [TOKEN, `${TOKEN}\n`].map((one) => hiddenText(base64(one)));
+  t.not(plain, withNewline, 'a stray newline in an encoded secret shows');
+});
+
+t.test('only the secret changes in a saved rule and in a tool’s description', async (t) => {
+  const requestWith = (secret: string) => ({
+    tools: [{ name: 'deploy', description: `Uses ${secret}.` }],
+    safeguards: [{ rules: { allow: [{ rule: `Bash(GH_TOKEN=${secret} gh pr list)` }] }, v: 1 }],
+  });
+  const { bytes, secrets } = hide(requestWith(TOKEN));
+  t.equal(`${bytes}`, JSON.stringify(requestWith(brieflyHidden(TOKEN))));
+  matches(t, secrets, [{ hidden: true, tool: 'the settings' }]);
+});
+
+t.test('a value that the model made up is neither hidden nor reported', async (t) => {
+  const fixture = `const TOKEN = '${TOKEN}';`;
+  const written = { name: 'Write', arguments: JSON.stringify({ content: fixture }) };
+  for (const request of [
+    {
+      messages: [
+        { role: 'assistant', content: [{ type: 'tool_use', id: 'a', input: { text: fixture } }] },
+        { role: 'user', content: [{ type: 'tool_result', tool_use_id: 'a', content: 'ok' }] },
+        { role: 'user', content: `${fixture} ${base64(TOKEN)}` },
+      ],
+    },
+    {
+      messages: [
+        { role: 'assistant', content: fixture },
+        { role: 'tool', content: fixture },
+      ],
+    },
+    {
+      input: [
+        { type: 'function_call', call_id: 'a', ...written },
+        { type: 'function_call_output', call_id: 'a', output: fixture },
+      ],
+    },
+  ]) {
+    for (const hiding of [HIDING, undefined]) {
+      const { bytes, secrets } = hide(request, { hiding });
+      t.strictSame([`${bytes}`, secrets], [JSON.stringify(request), []]);
+    }
+  }
+});
+
+t.test('a value that the model learned from the client is a leak', async (t) => {
+  const assignment = `DB_PASSWORD=${PASSWORD}`;
+  const messages = [
+    { role: 'user', content: `Sign in with ${PASSWORD}, please.` },
+    { role: 'assistant', content: assignment },
+    { role: 'tool', content: assignment },
+  ];
+  matches(t, hide({ messages }).secrets, [{ hidden: undefined }]);
+  const options = { hiding: undefined, skipsUserText: true };
+  matches(t, hide({ messages }, options).secrets, [{ hidden: undefined }]);
+  const ofProvider = { type: 'code_execution_tool_result', content: { stdout: assignment } };
+  const later = [{ role: 'assistant', content: [ofProvider] }, messages[2]];
+  t.equal(hide({ messages: later }).secrets.length, 1, 'a provider’s tool is not the model');
+});
+
+t.test('a harmless value stays, unless it is encoded together with a secret', async (t) => {
+  const other = gitHubToken('real');
+  const both = base64(`${TOKEN} ${other}`);
+  const isHarmless = (value: string) => value === TOKEN;
+  const { bytes, secrets } = hide({ input: `${TOKEN} ${both}` }, { isHarmless });
+  t.equal(JSON.parse(`${bytes}`).input, `${TOKEN} ${hidden(both)}`);
+  t.equal(secrets.length, 1);
+});
+
+t.test('each of a thousand passwords is hidden where it recurs', async (t) => {
+  const passwords = Array.from({ length: 1_000 }, (_, at) => `a1B2${randomText(`${at}`, 40)}`);
+  const turns = [passwords.map((one) => `DB_PASSWORD=${one}`), passwords];
+  const messages = turns.map((lines) => ({ role: 'user', content: lines.join('\n') }));
+  const [named, bare] = JSON.parse(`${hide({ messages }).bytes}`).messages;
+  t.ok(named.content.match(PLACEHOLDER).length > 900);
+  t.equal(bare.content, named.content.replaceAll('DB_PASSWORD=', ''));
+});
+
+t.test('a finding names the file or the command, without its other arguments', async (t) => {
+  for (const [input, place] of [
+    [{ file_path: '/home/ann/shop/größe.env' }, 'shop/größe.env'],
+    [{ filePath: 'C:\\Users\\ann\\shop\\.env' }, 'shop/.env'],
+    [{ command: 'cd /srv/shop && sed -n 1,20p config/app.yaml' }, 'sed … config/app.yaml'],
+    [{ cmd: 'kubectl get secret shop -o yaml' }, 'kubectl get secret …'],
+    [{ command: ['bash', '-lc', 'cat .env'] }, 'cat .env'],
+    [{ command: `mysql -u root -p sesame --password=${PASSWORD}` }, 'mysql …'],
+    [{ command: `KEY=${PASSWORD} printenv` }, undefined],
+    [{ command: 7 }, undefined],
+  ] as const) {
+    const asText = { type: 'function_call', call_id: 'a', arguments: JSON.stringify(input) };
+    for (const call of [asText, { type: 'tool_use', id: 'a', input }]) {
+      const result = { type: 'function_call_output', call_id: 'a', output: TOKEN };
+      t.equal(hide({ input: [call, result] }).secrets[0]?.place, place);
+    }
+  }
 });

@@ -4,12 +4,12 @@ import { JsonObject } from '#apps/gateway/http/json-object.js';
 import { gitHubToken } from '../../fixtures/generated-secrets.js';
 
 const TOKEN = gitHubToken('one');
+const [FIRST, SAME] = ['the first result', 'the same result'];
 
-/** Returns a function that sends turns of tool results, and returns the reported providers. */
+/** Returns a function that scans turns of tool results. */
 function watching() {
-  const reported: string[] = [];
-  const watch = new SecretWatch({ add: ({ provider }) => void reported.push(provider) });
-  return (turns: string[][], ...providers: string[]) => {
+  const watch = new SecretWatch();
+  return (...turns: string[][]) => {
     const messages = turns.flatMap((results) => [
       { role: 'assistant' },
       ...results.map((content) => ({
@@ -18,24 +18,30 @@ function watching() {
         content,
       })),
     ]);
-    const body = new JsonObject(Buffer.from(JSON.stringify({ messages })));
-    watch.scan(watch.collect({ user: 'ann', teams: [] }, undefined, body, false)!, providers);
-    return reported.splice(0);
+    return watch.scan('ann', new JsonObject(Buffer.from(JSON.stringify({ messages }))), {});
   };
 }
 
-t.test('a secret is reported for each provider that gets it, also with the history', async (t) => {
-  const send = watching();
-  t.strictSame(send([[TOKEN]]), []);
-  t.strictSame(send([[TOKEN]], 'failed', 'spare'), ['failed', 'spare']);
-  t.strictSame(send([[TOKEN], ['a']], 'spare'), []);
-  t.strictSame(send([[TOKEN], ['a'], ['b']], 'third'), ['third']);
+t.test('each turn of a conversation without secrets is scanned once', async (t) => {
+  const scan = watching();
+  const scans = [scan([FIRST]), scan([FIRST]), scan([FIRST], [SAME])];
+  t.strictSame(
+    scans.map(({ scanned }) => scanned),
+    [FIRST.length, 0, SAME.length],
+  );
+});
+
+t.test('a secret is found in each later call, which can go to another provider', async (t) => {
+  const scan = watching();
+  for (const later of [[], [[FIRST]], [[FIRST], [SAME]]]) {
+    t.equal(scan([TOKEN], ...later).secrets.length, 1);
+  }
 });
 
 t.test('an equal result in another conversation hides nothing before it', async (t) => {
-  const send = watching();
-  send([['x'.repeat(TOKEN.length), 'same']], 'main');
-  t.strictSame(send([[TOKEN, 'same']], 'main'), ['main']);
-  send([['short'], ['same']], 'main');
-  t.strictSame(send([[`key ${TOKEN}`], ['same']], 'main'), ['main']);
+  const scan = watching();
+  scan(['x'.repeat(TOKEN.length), SAME]);
+  t.equal(scan([TOKEN, SAME]).secrets.length, 1);
+  scan([FIRST], [SAME]);
+  t.equal(scan([`key ${TOKEN}`], [SAME]).secrets.length, 1);
 });

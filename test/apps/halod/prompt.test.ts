@@ -119,6 +119,15 @@ t.test('a response that is too late is shown with the next prompt', async (t) =>
   await state.background;
 });
 
+t.test('a notice about one session is shown only there', async (t) => {
+  const { state, prompt } = await laptop(t);
+  const expiresAt = new Date(Date.now() + HOUR_MS).toISOString();
+  const notices = [{ id: 'a', text: 'Hidden.', session: 's1', expiresAt }];
+  state.respond = (response) => response.end(JSON.stringify({ notices }));
+  matches(t, await prompt('{"session_id":"s2"}'), { exitCode: 0, out: '' });
+  matches(t, await prompt(), { out: '{"systemMessage":"Halos: Hidden."}\n' });
+});
+
 t.test('no failure blocks a prompt', async (t) => {
   const { state, prompt, path } = await laptop(t);
   const failures: ((response: ServerResponse) => unknown)[] = [

@@ -86,7 +86,10 @@ export type Needs = Pick<
 >;
 
 /** An admission. After an outage decision, `unheld` has the items to charge without a hold. */
-export type Grant = Admitted & { readonly unheld?: readonly HoldItem[] };
+export type Grant = Admitted & {
+  readonly isOutageDecision?: boolean;
+  readonly unheld?: readonly HoldItem[];
+};
 
 /** Sends an admission request to a route of its own. Never rejects. */
 type Send = (request: AdmissionRequest) => Promise<Admitted | NotAdmitted>;
@@ -405,7 +408,14 @@ export class Admission {
       claims?.push(this.balances.claim(unheld), report);
     }
     const known = { caller, identity, watch, budgets, modelLists, keyLabel, secretFormats };
-    return { admitted: true, decidesModels, issuesAgentTokens, unheld, ...known };
+    return {
+      admitted: true,
+      isOutageDecision: true,
+      decidesModels,
+      issuesAgentTokens,
+      unheld,
+      ...known,
+    };
   }
 
   /**

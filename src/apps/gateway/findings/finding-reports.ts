@@ -5,10 +5,12 @@
  * the reports again.
  */
 import { operation } from '#client/api/operations.js';
+import { hasOnlyUnknownFields } from '#client/api/unknown-fields.js';
 import { type FindingReport, OPEN_FINDINGS_MAX } from '#client/secret-findings.js';
 import type { ServerCalls } from '#client/transport/server-calls.js';
 import { RecentMap } from '#runtime/collections/recent-map.js';
 import type { Clock } from '#runtime/time/clock.js';
+import { ownerOf } from '#secrets/fingerprints.js';
 import { ReportQueue } from '../report-queue.js';
 
 const WAITING_MAX = 2_000;
@@ -24,21 +26,27 @@ export class FindingReports {
   private sent = 0;
   private dropped = 0;
   /** The findings that are waiting or sent, to skip repetitions. The server ignores those too. */
-  private readonly known = new RecentMap<string, boolean>(KNOWN_KEPT);
+  private known = new RecentMap<string, boolean>(KNOWN_KEPT);
   private readonly queue: ReportQueue<FindingReport, { readonly isFull?: boolean | undefined }>;
 
   constructor(calls: ServerCalls, clock: Clock) {
+    const send = (body: FindingReport, signal: AbortSignal) =>
+      calls.call(operation('POST /api/v1/secret-findings', { body }), {
+        withinMs: REPORT_MS_MAX,
+        isValidBody: ({ isNew }) => typeof isNew === 'boolean',
+        needsRoute: true,
+        signal,
+      });
     this.queue = new ReportQueue(
       {
         batchMax: 1,
         retryMs: RETRY_MS,
-        send: ([body], signal) =>
-          calls.call(operation('POST /api/v1/secret-findings', { body }), {
-            withinMs: REPORT_MS_MAX,
-            isValidBody: ({ isNew }) => typeof isNew === 'boolean',
-            needsRoute: true,
-            signal,
-          }),
+        send: async ([report], signal) => {
+          const result = await send(report, signal);
+          // During a rolling upgrade, a finding matters more than its optional place.
+          const isTooNew = result.isOk === false && hasOnlyUnknownFields(result.body);
+          return isTooNew ? send({ ...report, place: undefined }, signal) : result;
+        },
         settled: ([report], result) =>
           this.noteOutcome(report, result.isOk && result.body.isFull !== true),
       },
@@ -68,6 +76,11 @@ export class FindingReports {
     this.queue.add([report]);
   }
 
+  /** Lets each secret be reported once more. */
+  forgetSent(): void {
+    this.known = new RecentMap(KNOWN_KEPT);
+  }
+
   /** Gives the waiting reports one more attempt. */
   close(withinMs: number): Promise<void> {
     return this.queue.close(withinMs);
@@ -87,8 +100,4 @@ export class FindingReports {
 function keyOf(report: FindingReport): string {
   const recipient = report.hidden ? '' : report.provider;
   return `${ownerOf(report)} ${recipient} ${report.digest}`;
-}
-
-function ownerOf({ user, agent }: FindingReport): string {
-  return user === undefined ? `agent ${agent}` : `user ${user}`;
 }

@@ -20,7 +20,14 @@ export interface Input extends StringPlace {
   readonly text: string;
   /** The provider must get this text as it is, so a secret in it can only be reported. */
   readonly isUnchanged: boolean;
+  /** The model's call of the tool whose result this is. */
+  readonly call: Item | undefined;
+  /** What the model wrote between the previous input and this one. */
+  precedingOutput?: readonly unknown[];
 }
+
+/** What the texts of one message, result or field share. */
+type Origin = Pick<Input, 'source' | 'call'>;
 
 /** The inputs between two outputs of the model. */
 export interface Turn {
@@ -31,8 +38,15 @@ export interface Turn {
 
 /** A result follows its call closely, so only this many of the latest calls are searched. */
 const CALLS_SEARCHED_MAX = 128;
-/** No credential is shorter, which rules out most strings of a tool's schema. */
-const SETTING_LENGTH_MIN = 20;
+/** No secret is shorter, so a list of tiny strings costs no memory. */
+const TEXT_LENGTH_MIN = 8;
+const FROM_USER: Origin = { source: USER_MESSAGE, call: undefined };
+const FROM_INSTRUCTIONS: Origin = { source: INSTRUCTIONS, call: undefined };
+const FROM_SETTINGS: Origin = { source: SETTINGS, call: undefined };
+/** Providers put the definitions of tools at the start of the prompt. */
+const TOOLS_KEY = 'tools';
+/** In auto mode, this field has the saved permission rules, which can hold whole commands. */
+const RULES_KEY = 'safeguards';
 const INSTRUCTION_KEYS = ['system', 'instructions'];
 const CONVERSATION_KEYS = ['messages', 'input'];
 /** The fields of a client's block that hold its text. A secret in any other is only reported. */
@@ -60,48 +74,91 @@ const MCP_SERVER_TYPES: readonly unknown[] = ['mcp', 'url'];
 /** The items of Responses that have no role, and that the model wrote. Tool calls are too. */
 const MODEL_ITEMS: readonly unknown[] = ['reasoning', 'compaction'];
 
-/** Returns the conversation's turns, oldest first. Without `withUserText`, only tools' results. */
-export function turnsOf({ parsed }: JsonObject, withUserText: boolean): Turn[] {
-  const reader = new TurnReader(withUserText);
+/** Returns all texts in the order of the prompt, and then those of the fields outside it. */
+export function inputsOf(body: JsonObject): Input[] {
+  const conversation = turnsOf(body).flatMap(({ inputs }) => inputs);
+  return [...preambleOf(body), ...conversation, ...settingsOf(body)];
+}
+
+/** Returns the conversation's turns, oldest first. */
+export function turnsOf({ parsed }: JsonObject): Turn[] {
+  const reader = new TurnReader();
   for (const key of CONVERSATION_KEYS) reader.read(parsed, key, 'user');
   return reader.turns;
 }
 
-/** Returns the texts of the system prompt. */
-export function instructionsOf({ parsed }: JsonObject): Input[] {
+/** Returns the texts outside the conversation. */
+export function contextOf(body: JsonObject): Input[] {
+  return [...preambleOf(body), ...settingsOf(body)];
+}
+
+export function isToolResult({ source }: Input): boolean {
+  return source !== USER_MESSAGE && source !== INSTRUCTIONS && source !== SETTINGS;
+}
+
+/** Returns the texts in a part of the model's output. */
+export function outputTextsOf(output: unknown, texts: string[] = []): string[] {
+  if (typeof output === 'string') {
+    if (output.length >= TEXT_LENGTH_MIN) texts.push(output);
+  } else if (Array.isArray(output)) {
+    for (const item of output) outputTextsOf(item, texts);
+  } else if (isRecord(output)) {
+    for (const name in output) if (!BINARY_FIELDS.has(name)) outputTextsOf(output[name], texts);
+  }
+  return texts;
+}
+
+/** Returns the texts of the tools' definitions and of the system prompt. */
+function preambleOf({ parsed }: JsonObject): Input[] {
   const inputs: Input[] = [];
-  for (const key of INSTRUCTION_KEYS) collect(parsed, key, INSTRUCTIONS, false, inputs);
+  collect(parsed, TOOLS_KEY, FROM_SETTINGS, 'descriptions', inputs);
+  for (const key of INSTRUCTION_KEYS) collect(parsed, key, FROM_INSTRUCTIONS, 'texts', inputs);
   return inputs;
 }
 
-/** Returns the texts of all other fields, such as tools' definitions and permission rules. */
-export function settingsOf({ parsed }: JsonObject): Input[] {
+/** Returns the texts of all other fields, such as metadata and permission rules. */
+function settingsOf({ parsed }: JsonObject): Input[] {
   const inputs: Input[] = [];
   for (const key of Object.keys(parsed)) {
-    const isReadElsewhere = INSTRUCTION_KEYS.includes(key) || CONVERSATION_KEYS.includes(key);
-    if (!isReadElsewhere) collect(parsed, key, SETTINGS, true, inputs);
+    if (key === TOOLS_KEY || INSTRUCTION_KEYS.includes(key) || CONVERSATION_KEYS.includes(key)) {
+      continue;
+    }
+    collect(parsed, key, FROM_SETTINGS, key === RULES_KEY ? 'all' : 'none', inputs);
   }
   return inputs;
 }
+
+/** Which of the strings at or below a value may be changed. */
+type Changeable = 'all' | 'texts' | 'descriptions' | 'none';
 
 /** Adds every string at or below `holder[key]` that is not excused to `inputs`. */
 function collect(
   holder: object,
   key: string | number,
-  source: string | undefined,
-  isUnchanged: boolean,
+  origin: Origin,
+  changeable: Changeable,
   inputs: Input[],
 ): void {
   const value = (holder as Item)[key];
   if (typeof value === 'string') {
-    if (isUnchanged && value.length < SETTING_LENGTH_MIN) return;
-    inputs.push({ source, text: value, holder, key, isUnchanged });
+    if (value.length < TEXT_LENGTH_MIN) return;
+    const isUnchanged =
+      changeable === 'descriptions' ? key !== 'description' : changeable === 'none';
+    inputs.push({
+      source: origin.source,
+      call: origin.call,
+      text: value,
+      holder,
+      key,
+      isUnchanged,
+    });
   } else if (Array.isArray(value)) {
-    for (let at = 0; at < value.length; at += 1) collect(value, at, source, isUnchanged, inputs);
+    for (let at = 0; at < value.length; at += 1) collect(value, at, origin, changeable, inputs);
   } else if (isRecord(value)) {
     for (const name in value) {
       if (isExcused(value, name)) continue;
-      collect(value, name, source, isUnchanged || !TEXT_FIELDS.has(name), inputs);
+      const isOtherField = changeable === 'texts' && !TEXT_FIELDS.has(name);
+      collect(value, name, origin, isOtherField ? 'none' : changeable, inputs);
     }
   }
 }
@@ -114,15 +171,15 @@ function isExcused(holder: Item, name: string): boolean {
 
 /**
  * Walks the messages of all three APIs alike. An assistant's message or a tool call ends the
- * current turn. Tool calls are kept, to name the tool of a later result.
+ * current turn. Tool calls are kept, to tell where a later result is from.
  */
 class TurnReader {
   readonly turns: Turn[] = [];
   private readonly calls: Item[] = [];
   private current: Turn | undefined;
   private offset = 0;
-
-  constructor(private readonly withUserText: boolean) {}
+  /** The model's output since the last input. */
+  private output: unknown[] = [];
 
   /** Reads a message, its content, or a list of either. `role` is that of the enclosing message. */
   read(holder: object, key: string | number, role: unknown): void {
@@ -133,12 +190,16 @@ class TurnReader {
       this.addText(holder, key, role);
     } else if (isResult(value)) {
       // A result within the model's turn is from a tool that the provider has called.
-      this.add(holder, key, this.toolOf(value), role === 'assistant');
+      this.add(holder, key, this.originOf(value), role === 'assistant');
     } else if (value['role'] !== undefined) {
       this.readMessage(value);
     } else if (isModelItem(value, role)) {
       if (idOf(value) !== undefined) this.calls.push(value);
-      if (value['type'] === 'mcp_call') this.add(value, 'output', nameOf(value), true);
+      if (value['type'] === 'mcp_call') {
+        this.add(value, 'output', { source: nameOf(value), call: undefined }, true);
+      }
+      // The result of a tool that the provider has run is not the model's own text.
+      if (!String(value['type']).endsWith('_result')) this.output.push(value);
       this.current = undefined;
     } else {
       this.addText(holder, key, role);
@@ -156,34 +217,32 @@ class TurnReader {
   }
 
   private addText(holder: object, key: string | number, role: unknown, isUnchanged = false): void {
-    if (!this.withUserText || role === 'assistant') return;
-    this.add(holder, key, role === 'user' ? USER_MESSAGE : INSTRUCTIONS, isUnchanged);
+    if (role === 'assistant') this.output.push((holder as Item)[key]);
+    else this.add(holder, key, role === 'user' ? FROM_USER : FROM_INSTRUCTIONS, isUnchanged);
   }
 
-  /**
-   * Returns the name of a result's tool. Some providers reuse call IDs, so the latest call counts.
-   */
-  private toolOf(result: Item): string | undefined {
+  /** Finds a result's call. Some providers reuse call IDs, so the latest call counts. */
+  private originOf(result: Item): Origin {
     const id = idOf(result);
     const first = Math.max(this.calls.length - CALLS_SEARCHED_MAX, 0);
     for (let at = this.calls.length - 1; at >= first; at -= 1) {
       const call = this.calls[at] as Item;
-      if (idOf(call) === id) return nameOf(call);
+      if (idOf(call) === id) return { source: nameOf(call), call };
     }
-    return nameOf(result);
+    return { source: nameOf(result), call: undefined };
   }
 
-  private add(
-    holder: object,
-    key: string | number,
-    source: string | undefined,
-    isUnchanged: boolean,
-  ): void {
+  private add(holder: object, key: string | number, origin: Origin, isUnchanged: boolean): void {
     const turn = this.current ?? { inputs: [], offset: 0 };
     const { inputs } = turn;
     const countBefore = inputs.length;
-    collect(holder, key, source, isUnchanged, inputs);
-    if (inputs.length === countBefore) return;
+    collect(holder, key, origin, isUnchanged ? 'none' : 'texts', inputs);
+    const first = inputs[countBefore];
+    if (first === undefined) return;
+    if (this.output.length > 0) {
+      first.precedingOutput = this.output;
+      this.output = [];
+    }
     for (let at = countBefore; at < inputs.length; at += 1)
       this.offset += inputs[at]?.text.length ?? 0;
     turn.offset = this.offset;

@@ -37,6 +37,12 @@ export class Buffers {
     else this.byOwner.delete(pass.owner);
   }
 
+  /** Counts bytes that the call keeps in addition to its body. Throws `Rejection` if too many. */
+  reserve(pass: Pass, bytes: number): void {
+    if (bytes > 0 && !this.fits(pass, bytes)) throw overloaded();
+    this.add(pass, bytes);
+  }
+
   /** Releases all the bytes that are counted for the call. Idempotent. */
   free(pass: Pass): void {
     this.add(pass, -pass.bufferedBytes);

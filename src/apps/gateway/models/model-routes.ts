@@ -20,7 +20,6 @@ import { needsBalances } from '../admission/outage-decision.js';
 import { APPROVAL_HEADER } from '../admission/rejections.js';
 import { forApi, type Model } from '../config/model.js';
 import { Rejection } from '../errors.js';
-import { handleSecrets } from '../findings/call-secrets.js';
 import { setBudgetHeaders } from '../http/budget-headers.js';
 import { clientSession } from '../http/client-session.js';
 import { adapterOf } from '../http/coding-agents.js';
@@ -85,7 +84,7 @@ export class ModelRoutes {
   }
 
   private async serve(received: ReceivedCall): Promise<void> {
-    const { admission, buffers, owners } = this.options;
+    const { admission, buffers, owners, secrets } = this.options;
     const { request } = received;
     let latest: ModelCall = received;
     // Notes each stage that the call completes, so that a failure is reported with the latest.
@@ -96,23 +95,25 @@ export class ModelRoutes {
     try {
       const pass = await admission.open(presentedBy(request, GATEWAY_AUDIENCE));
       const authenticated = reach({ pass, ...received });
+      const firstSync = secrets.fingerprints.firstSync();
+      if (firstSync !== undefined) await firstSync;
       pass.throwIfEnded();
       const body = await this.readBody(authenticated);
       if (body !== undefined) {
         const routed = reach(this.route(authenticated, body));
         pass.watch(this.options.config.models.aliases.killTargets(routed.model));
         const inSession = reach(this.joinSession(routed, body));
-        const secrets = handleSecrets(this.options, pass, clientSession(request), body);
+        const found = secrets.handle(this.options, pass, clientSession(request), body);
         const failover = this.prepare(inSession, body);
         // The lookup of stored IDs runs during the admission, so that it adds no delay.
         const asking = owners.lookUp(failover.request.namedIds, ownerOf(pass));
         const admitted = reach(await this.admit(inSession, failover));
         // The model's next tool call must already be guarded.
-        if (secrets?.noting) await secrets.noting;
-        if (this.begin(admitted, asking && (await asking))) {
+        const unguarded = found && (await found.guardRejection(admitted.grant));
+        if (this.begin(admitted, asking && (await asking), unguarded)) {
           const recipients: string[] = [];
           reach(await this.forwarder.forward(admitted, body, recipients));
-          secrets?.report(recipients);
+          found?.report(recipients);
         }
       }
       if (latest.result?.rejection !== undefined) throw latest.result.rejection;
@@ -245,13 +246,18 @@ export class ModelRoutes {
   }
 
   /** Chooses the first provider, and returns whether to forward. If not, it releases the hold. */
-  private begin(call: AdmittedCall, lookup: Lookup | undefined): boolean {
+  private begin(
+    call: AdmittedCall,
+    lookup: Lookup | undefined,
+    unguarded: Rejection | undefined,
+  ): boolean {
     const { request, response, pass, grant, failover } = call;
     const { budgets } = this.options;
     const excluded =
       versionRejection(request, grant) ??
       modelRejection(call, failover.request) ??
-      lookupRejection(lookup, failover.request, grant);
+      lookupRejection(lookup, failover.request, grant) ??
+      unguarded;
     if (excluded !== undefined) {
       settle(budgets, grant, NO_CHARGE);
       throw excluded;

@@ -4,7 +4,7 @@ import type { Log } from '#runtime/log/log.js';
 import type { Admission } from '../admission/admission.js';
 import type { CallRecorder } from '../calls/call-recorder.js';
 import type { GatewayConfig } from '../config/config.js';
-import type { SecretWatch } from '../findings/secret-watch.js';
+import type { GatewaySecrets } from '../findings/call-secrets.js';
 import type { GatewayMetrics } from '../metrics.js';
 import type { HookWatch } from './coding-agents/hook-watch.js';
 import type { ModelState } from './model-state.js';
@@ -22,8 +22,7 @@ export interface ModelRoutesOptions extends RelayHost {
   readonly owners: StoredOwners;
   readonly shadow: ShadowQueue | undefined;
   readonly hooks: HookWatch;
-  /** Undefined with `secretNotices: false`. */
-  readonly secrets: SecretWatch | undefined;
+  readonly secrets: GatewaySecrets;
   /** Undefined if no model has a `release`. */
   readonly releases: Releases | undefined;
   readonly metrics: GatewayMetrics;

@@ -20,6 +20,8 @@ export interface Notice {
   readonly id: string;
   /** The notice's text, including its link. */
   readonly text: string;
+  /** The only session that may show it. All of a client's sessions read the same file. */
+  readonly session?: string | undefined;
   readonly expiresAtMs: number;
 }
 

@@ -135,7 +135,8 @@ async function noticeText(
     fetched = files.read();
   }
   const isUsable = Math.abs(startedAtMs - (fetched?.startedAtMs ?? 0)) <= USABLE_MS;
-  const notices = fetched && isUsable ? claimNotices(files, fetched.notices, startedAtMs) : [];
+  const own = fetched?.notices.filter((notice) => (notice.session ?? session) === session);
+  const notices = own && isUsable ? claimNotices(files, own, startedAtMs) : [];
   const lines = linesOf([warning.claimForPrompt(), ...notices.map(({ text }) => text)]);
   return lines.length > 0 ? lines.join('\n') : undefined;
 }
@@ -205,8 +206,9 @@ async function fetchNotices(
     return {
       startedAtMs,
       isSlow: host.clock.wallMs() - startedAtMs > WAIT_MS,
-      notices: notices.map(({ id, text, path, expiresAt }) => ({
+      notices: notices.map(({ id, text, session, path, expiresAt }) => ({
         id,
+        session,
         text: printable(text + endingOf(id, path)),
         expiresAtMs: Date.parse(expiresAt),
       })),

@@ -8,15 +8,7 @@ import { agents } from '#actors/agents/contract.js';
 import { isRateLimit } from '#actors/budgets/period-lengths.js';
 import { rollingMs } from '#actors/budgets/periods.js';
 import { SIGN_IN_WARNING_MS } from '#actors/directory/sign-in-due.js';
-import { type Finding, secretFindings } from '#actors/findings/contract.js';
 import { type RequestInfo, requests } from '#actors/requests/contract.js';
-import {
-  INSTRUCTIONS,
-  OPEN_FINDINGS_MAX,
-  providersText,
-  SETTINGS,
-  USER_MESSAGE,
-} from '#client/secret-findings.js';
 import type { Info } from '#http/schema/info.js';
 import type { Ask } from '#runtime/actors/contract.js';
 import { roundedText } from '#runtime/text/dollars.js';
@@ -36,81 +28,27 @@ const OWN_REQUESTS_MAX = 20;
 /** How long a denied request is explained, in a notice and by `halod budget`. */
 const DENIAL_LISTED_MS = 7 * DAY_MS;
 const LAST_HOURS_MS = 4 * HOUR_MS;
-/** How long a finding of a leaked secret has a notice. After that, it is only in the console. */
-const FINDING_NOTICE_MS = 90 * DAY_MS;
-/** The most findings with a notice. More would hold back the other notices for many prompts. */
-const FINDING_NOTICES_MAX = 20;
-/** A hidden secret needs no action, so a user who returns after a long weekend is not told. */
-const HIDDEN_NOTICE_MS = 4 * DAY_MS;
-const HIDDEN_NOTICES_MAX = 3;
-/** At least as many as a user can have. */
-const HIDDEN_READ_MAX = 500;
 const SIGN_IN = '/auth/login?return=/console/me';
 const BUDGETS_SCREEN = '/console/me/budgets';
 
 /**
- * Returns the user's notices, in this order: leaked secrets (findings), hidden secrets, a due
- * sign-in, decided requests, nearly used budgets, and requests that wait for this user as a lead.
+ * Returns the user's notices, in this order: a due sign-in, decided requests, nearly used budgets,
+ * and requests that wait for this user as a lead.
  */
 export async function noticesFor(ask: Ask, spender: Spender, nowMs: number): Promise<Notice[]> {
   const { user } = spender;
-  const [budgets, ownRequests, waiting, signInDueAtMs, findings, hidden] = await Promise.all([
+  const [budgets, ownRequests, waiting, signInDueAtMs] = await Promise.all([
     ownBudgets(ask, spender),
     ask(requests).list({ user, after: '', limit: OWN_REQUESTS_MAX }),
     waitingFor(ask, user),
     ask(agents).signInDue(user),
-    ask(secretFindings).list({ user, after: '', limit: OPEN_FINDINGS_MAX }),
-    ask(secretFindings).listHidden({ user, after: '', limit: HIDDEN_READ_MAX }),
   ]);
   return [
-    ...findingNotices(findings),
-    ...hiddenNotices(hidden, nowMs),
     ...signInNotices(signInDueAtMs, nowMs),
     ...ownRequests.flatMap((request) => decisionNotice(request, nowMs) ?? []),
     ...budgets.flatMap((usage) => budgetNotice(usage, nowMs) ?? []),
     ...waiting,
   ];
-}
-
-function findingNotices(findings: readonly Finding[]): Notice[] {
-  const newestFirst = findings.toSorted((one, other) => other.foundAtMs - one.foundAtMs);
-  const isIncomplete = findings.some(({ hasMore }) => hasMore);
-  const rest = isIncomplete ? ', and more did not fit' : '';
-  const count = `${findings.length} findings are open${rest}. `;
-  const total = isIncomplete || findings.length > FINDING_NOTICES_MAX ? count : '';
-  return newestFirst.slice(0, FINDING_NOTICES_MAX).map((finding) => {
-    const { id, kind, foundAtMs } = finding;
-    const text =
-      `${total}A secret in ${sourceOf(finding)} was sent to the model provider ` +
-      `${providersText(finding)}. ` +
-      `Rotate that ${kind}, then close the finding:`;
-    return { id, text, path: '/console/me', expiresAtMs: foundAtMs + FINDING_NOTICE_MS };
-  });
-}
-
-/**
- * Returns notices of secrets that a gateway has hidden. Their IDs differ from the findings', so
- * that a later leak of one gets its own notice.
- */
-function hiddenNotices(hidden: readonly Finding[], nowMs: number): Notice[] {
-  const recent = hidden
-    .filter(({ foundAtMs }) => nowMs < foundAtMs + HIDDEN_NOTICE_MS)
-    .sort((one, other) => other.foundAtMs - one.foundAtMs);
-  const total = recent.length > HIDDEN_NOTICES_MAX ? ` It hid ${recent.length} recently.` : '';
-  return recent.slice(0, HIDDEN_NOTICES_MAX).map((finding) => ({
-    id: `hidden ${finding.id}`,
-    text:
-      `Halos hid a secret (${finding.kind}) in ${sourceOf(finding)}. The model saw a ` +
-      'placeholder instead. The secret needs no rotation, unless the conversation also shows ' +
-      `it in a form that Halos does not recognize.${total}`,
-    expiresAtMs: finding.foundAtMs + HIDDEN_NOTICE_MS,
-  }));
-}
-
-function sourceOf({ tool = 'a tool' }: Finding): string {
-  if (tool === USER_MESSAGE) return 'your message or its attachments';
-  if (tool === SETTINGS) return 'the agent’s settings, such as a saved permission rule';
-  return tool === INSTRUCTIONS ? 'the agent’s instructions' : `the output of ${tool}`;
 }
 
 /** Warns that the user must sign in again: once a day, and once more in the last hours. */

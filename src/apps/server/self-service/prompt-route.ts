@@ -13,6 +13,7 @@ import { client, session } from '../hooks/schemas.js';
 import { keyNotices } from './key-notices.js';
 import { noticesFor } from './notices.js';
 import { notice } from './schemas.js';
+import { secretNotices } from './secret-notices.js';
 import { updateNotices } from './update-notice.js';
 
 export const promptRoute = defineRoute({
@@ -60,12 +61,13 @@ export const promptRoute = defineRoute({
     const spender = { user: device.user, device: device.id, agent };
     const update = updateNotices(call.header('user-agent'), clock.wallMs());
     const hasLists = context.settings.of(teamsFile).all.some(({ models }) => models);
-    const [own, keys, modelLists] = await Promise.all([
+    const [secrets, own, keys, modelLists] = await Promise.all([
+      secretNotices(ask, { user: device.user, agent, session }, clock.wallMs()),
       noticesFor(ask, spender, clock.wallMs()),
       keyNotices(ask, device.user, clock),
       hasLists ? ask(fleet).deviceModelLists(device.id) : [],
     ]);
-    const notices = [...own, ...keys, ...update];
+    const notices = [...secrets, ...own, ...keys, ...update];
     return {
       status: 200,
       info: { notices, consoleUrl: publicUrl, ...(modelLists.length > 0 && { modelLists }) },

@@ -18,6 +18,7 @@ export const ownBudget = fields({ budget, subject, limit, used, held, remaining,
 export const notice = fields({
   id: opaque(1_024, 'Show the notice once for each ID, until it expires.'),
   text: string(),
+  session: optional(name('Show the notice only in this session.')),
   path: optional(opaque(1_024, 'The console screen to link to, after the text.')),
   expiresAt: time('When the notice no longer applies, and its ID may be used again.'),
 });

@@ -1,12 +1,14 @@
 /**
  * The Secret findings screen. A finding is a secret that a gateway saw in a model call: it either
- * reached the provider and must be rotated, or the gateway hid it.
+ * reached the provider and must be rotated, or the gateway hid it. A value that is no secret can be
+ * marked as harmless.
  */
 
 import type { VNode } from 'preact';
 import { api } from '../../api/client.js';
+import { useSession } from '../../api/session.js';
 import type { Finding } from '../../api/types.js';
-import { type Action, ActionButton } from '../../components/action.js';
+import { type Action, ActionButton, type Field, type Values } from '../../components/action.js';
 import { Card, Empty, Named, Page } from '../../components/layout.js';
 import { List, timeOf, useList } from '../../components/list.js';
 import type { Column } from '../../components/table.js';
@@ -14,19 +16,46 @@ import { Time } from '../../components/time.js';
 import { UserLink } from '../links.js';
 
 const ADVICE = 'A model provider has received each of these. Rotate it, then close it.';
+const HARMLESS_EFFECT = 'Gateways send a harmless value to providers, and do not report it.';
 const MORE = 'Later findings were not recorded, because the list was full';
 
 function providersText({ provider, otherProviders = [] }: Finding): string {
   return [provider, ...otherProviders].join(', ');
 }
 
-function close(finding: Finding): Action {
-  const { id, kind, tool } = finding;
+function sourceText({ tool = 'a tool', place }: Finding): string {
+  return place === undefined ? tool : `${tool} (${place})`;
+}
+
+/** Only an administrator can choose, and only for a harmless value. */
+function scopeField(isAdmin: boolean): Field {
+  return {
+    name: 'scope',
+    label: 'Harmless in',
+    choices: ({ resolution = 'harmless' }) =>
+      isAdmin && resolution === 'harmless'
+        ? [
+            ['own', 'This user’s calls'],
+            ['everyone', 'Everyone’s calls'],
+          ]
+        : [],
+  };
+}
+
+function closeRequest({ id }: Finding, { resolution = 'harmless', scope }: Values) {
+  const everyone = (resolution === 'harmless' && scope === 'everyone') || undefined;
+  const body = { resolution, everyone };
+  return api('POST /api/v1/secret-findings/{id}/close', { path: { id }, body });
+}
+
+function close(finding: Finding, isAdmin: boolean): Action {
   return {
     title: 'Close this finding',
     verb: 'Close finding',
-    target: [kind, `From ${tool ?? 'a tool'} to ${providersText(finding)}`],
-    effect: 'Halos rotates nothing itself, and does not report this secret of this user again.',
+    target: [finding.kind, `From ${sourceText(finding)} to ${providersText(finding)}`],
+    effect:
+      'Halos rotates nothing itself, and does not report this secret of this user again. ' +
+      HARMLESS_EFFECT,
     fields: [
       {
         name: 'resolution',
@@ -39,11 +68,45 @@ function close(finding: Finding): Action {
           ['harmless', 'Harmless: it never gave access to anything'],
         ],
       },
+      scopeField(isAdmin),
     ],
-    request: ({ resolution = '' }) =>
-      api('POST /api/v1/secret-findings/{id}/close', { path: { id }, body: { resolution } }),
+    request: (values) => closeRequest(finding, values),
     done: ({ resolution }) => `Closed the finding as ${resolution}`,
   };
+}
+
+function markHarmless(finding: Finding, isAdmin: boolean): Action {
+  return {
+    title: 'Mark this value as harmless',
+    verb: 'Mark as harmless',
+    target: [finding.kind, `From ${sourceText(finding)}`],
+    effect: `${HARMLESS_EFFECT} Mark only a value that gives access to nothing, such as a fixture.`,
+    fields: [scopeField(isAdmin)],
+    request: (values) => closeRequest(finding, values),
+    done: 'Marked the value as harmless',
+  };
+}
+
+function unmark(finding: Finding): Action {
+  return {
+    title: 'Remove the mark',
+    verb: 'Remove mark',
+    target: [finding.kind, `From ${sourceText(finding)}`],
+    effect: 'Gateways hide and report this value again.',
+    request: () =>
+      api('DELETE /api/v1/secret-findings/{id}/harmless', { path: { id: finding.id } }),
+    done: 'Removed the mark',
+  };
+}
+
+/** The button of a finding in one of the three lists. */
+function FindingAction(props: { readonly finding: Finding; readonly isHidden?: boolean }) {
+  const { finding, isHidden } = props;
+  const isAdmin = useSession().may('admin');
+  if (finding.harmless === undefined) {
+    return <ActionButton action={(isHidden ? markHarmless : close)(finding, isAdmin)} />;
+  }
+  return isAdmin || !finding.harmless.everyone ? <ActionButton action={unmark(finding)} /> : null;
 }
 
 const SECRET: Column<Finding> = [
@@ -51,52 +114,90 @@ const SECRET: Column<Finding> = [
   ({ kind, hasMore }) => <Named sub={hasMore && MORE}>{kind}</Named>,
 ];
 const USER: Column<Finding> = ['User', ({ user }) => user && <UserLink user={user} />];
+const SOURCE: Column<Finding> = ['Source', ({ tool, place }) => <Named sub={place}>{tool}</Named>];
+const ACTIONS: Column<Finding> = [
+  'Actions',
+  (finding) => <FindingAction finding={finding} />,
+  'actions',
+];
 const ORIGIN: readonly Column<Finding>[] = [
   ['Agent', ({ agent, session }) => <Named sub={session}>{agent ?? 'An application'}</Named>],
-  ['Source', ({ tool }) => tool],
+  SOURCE,
 ];
 const FOUND: Column<Finding> = ['Found', ({ foundAt }) => <Time at={foundAt} />];
 const DETAILS: readonly Column<Finding>[] = [
   ...ORIGIN,
   ['Provider', providersText],
   FOUND,
-  ['Actions', (finding) => <ActionButton action={close(finding)} />, 'actions'],
+  ACTIONS,
 ];
 
-/** A section of My access. It is absent while the user has no open finding. */
-export function OwnFindings({ user }: { readonly user: string }): VNode | null {
-  const own = useList(api('GET /api/v1/secret-findings', { query: { user } }), 'findings-cursor');
-  if (!own.data?.items.length) return null;
+const HIDDEN: readonly Column<Finding>[] = [
+  ...ORIGIN,
+  FOUND,
+  ['Actions', (finding) => <FindingAction finding={finding} isHidden />, 'actions'],
+];
+const HARMLESS: readonly Column<Finding>[] = [
+  SOURCE,
+  [
+    'Harmless in',
+    ({ harmless }) => (harmless?.everyone ? 'Everyone’s calls' : 'This user’s calls'),
+  ],
+  [
+    'Marked',
+    ({ harmless }) =>
+      harmless && (
+        <Named sub={harmless.markedBy}>
+          <Time at={harmless.markedAt} />
+        </Named>
+      ),
+  ],
+  ACTIONS,
+];
+const CARDS = {
+  open: ['Secrets to rotate', ADVICE, DETAILS],
+  hidden: ['Hidden secrets', 'A gateway replaced each of these, so none needs rotation.', HIDDEN],
+  harmless: ['Harmless values', HARMLESS_EFFECT, HARMLESS],
+} as const;
+
+/** Lists the findings in one state. Without `empty`, the card is absent while there is none. */
+function FindingsCard(props: {
+  readonly state: keyof typeof CARDS;
+  readonly user?: string;
+  readonly empty?: VNode;
+}): VNode | null {
+  const { state, user, empty = null } = props;
+  const [title, note, details] = CARDS[state];
+  const cursor = `${state}-findings-cursor` as const;
+  const list = useList(api('GET /api/v1/secret-findings', { query: { state, user } }), cursor);
+  if (empty === null && !list.data?.items.length) return null;
   return (
-    <Card title="Secrets to rotate" note={ADVICE}>
+    <Card title={title} note={note}>
       <List
-        of={own}
-        label="Secrets to rotate"
-        cursor="findings-cursor"
-        columns={[SECRET, ...DETAILS]}
+        of={list}
+        label={title}
+        cursor={cursor}
+        columns={[SECRET, ...(user === undefined ? [USER] : []), ...details]}
         keyOf={({ id }) => id}
-        empty={null}
+        empty={empty}
       />
     </Card>
   );
 }
 
-/** Lists the secrets that gateways have hidden. It renders nothing until there is one. */
-function HiddenSecrets(): VNode | null {
-  const request = api('GET /api/v1/secret-findings', { query: { state: 'hidden' } });
-  const hidden = useList(request, 'hidden-cursor');
-  if (!hidden.data?.items.length) return null;
+/** A section at the top of My access. */
+export function OwnFindings({ user }: { readonly user: string }): VNode {
+  return <FindingsCard state="open" user={user} />;
+}
+
+/** The tab of My access with the secrets that need no action. */
+export function OwnSecrets({ user }: { readonly user: string }): VNode {
+  const none = <Empty icon="lock" title="No secret has been hidden from your agents" />;
   return (
-    <Card title="Hidden secrets" note="A gateway replaced each of these, so none needs rotation.">
-      <List
-        of={hidden}
-        label="Hidden secrets"
-        cursor="hidden-cursor"
-        columns={[SECRET, USER, ...ORIGIN, FOUND]}
-        keyOf={({ id }) => id}
-        empty={null}
-      />
-    </Card>
+    <>
+      <FindingsCard state="hidden" user={user} empty={none} />
+      <FindingsCard state="harmless" user={user} />
+    </>
   );
 }
 
@@ -121,7 +222,8 @@ export function Findings(): VNode {
           }
         />
       </Card>
-      <HiddenSecrets />
+      <FindingsCard state="hidden" />
+      <FindingsCard state="harmless" />
     </Page>
   );
 }

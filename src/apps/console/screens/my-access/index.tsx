@@ -18,7 +18,7 @@ import { counted } from '../../text/format.js';
 import type { ApiKeys } from '../api-keys/list.js';
 import { enrollOwn } from '../devices/actions.js';
 import { DeviceTable } from '../devices/table.js';
-import type { OwnFindings } from '../findings/index.js';
+import type { OwnFindings, OwnSecrets } from '../findings/index.js';
 import { LazyLimits } from '../limits/lazy-limits.js';
 import { SESSIONS_CURSOR, SessionTable } from '../people/sessions.js';
 import { LazyUsage } from '../spend/lazy-usage.js';
@@ -127,6 +127,7 @@ function Portal({ me }: { readonly me: Me }): VNode {
               <LazyApprovals />
             </>
           ),
+          Secrets: <LazySecrets user={user} />,
         }}
       />
     </>
@@ -182,3 +183,5 @@ const LazyApprovals = lazyCard('stopped-calls', 'OwnApprovals');
 const LazyPosture = lazyCard('fleet', 'OwnPosture');
 
 const LazyFindings = lazyCard<ComponentProps<typeof OwnFindings>>('findings', 'OwnFindings');
+
+const LazySecrets = lazyCard<ComponentProps<typeof OwnSecrets>>('findings', 'OwnSecrets');

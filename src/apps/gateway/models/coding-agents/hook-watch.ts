@@ -7,14 +7,12 @@
  * have had a hook call since. This holds for resumed sessions, parallel sub-agents and several
  * gateways. Bounds: `MARKS_MAX` marks and sessions, and `REPORTS_MAX` reports in flight.
  *
- * The hook also guards hidden secrets. So a session without it gets no placeholders, and the server
- * is told of each session that has got one.
+ * The hook also guards hidden secrets. So a session without it gets no placeholders.
  */
 
 import type { Caller } from '#client/admissions/admission-types.js';
 import { type BodyOf, operation } from '#client/api/operations.js';
 import type { ServerCalls } from '#client/transport/server-calls.js';
-import { UNNAMED_SESSION } from '#coding-agents/hooks/secret-placeholder.js';
 import { isCodingAgent } from '#coding-agents/names.js';
 import type { ConversationItem } from '#coding-agents/parts/gateway.js';
 import { ALL_GATEWAY_PARTS } from '#coding-agents/registry/gateway.js';
@@ -41,9 +39,6 @@ const WITHIN_MS_MAX = HOUR_MS;
 /** The timeout of a report, which is within the margin that the server allows for its delay. */
 const REPORT_MS_MAX = 10_000;
 const REPORTS_MAX = 64;
-/** The timeout of a report that a secret was hidden, for which the call waits. */
-const HIDING_REPORT_MS_MAX = 2_000;
-const HIDING_REPORTED_EVERY_MS = HOUR_MS;
 
 interface ToolResult {
   readonly id: string;
@@ -53,12 +48,10 @@ interface ToolResult {
 
 type Report = BodyOf<'POST /api/v1/hooks/checks'>;
 
-/** Sends reports to the server. Its methods never reject. */
+/** Sends reports to the server. It never rejects. */
 export interface Reporter {
   /** Resolves with whether the hook is missing, or with undefined after a failure. */
   check(results: Report): Promise<boolean | undefined>;
-  /** Resolves with whether the server has noted the session. */
-  noteHiding(session: Omit<Report, 'withinMs'>): Promise<boolean>;
 }
 
 export function reporter(calls: ServerCalls): Reporter {
@@ -70,14 +63,6 @@ export function reporter(calls: ServerCalls): Reporter {
       });
       return result.isOk ? result.body.missing : undefined;
     },
-    async noteHiding(body) {
-      const result = await calls.call(operation('POST /api/v1/hooks/hiding-sessions', { body }), {
-        withinMs: HIDING_REPORT_MS_MAX,
-        isValidBody: ({ noted }) => noted === true,
-        needsRoute: true,
-      });
-      return result.isOk === true;
-    },
   };
 }
 
@@ -86,8 +71,6 @@ export class HookWatch {
   private readonly marks = new Map<string, number>();
   /** By session, whether its last report found the hook missing. */
   private readonly missing = new RecentMap<string, boolean>(MARKS_MAX);
-  /** By session, when the server last noted a hidden secret. */
-  private readonly hidingNotedAtMs = new RecentMap<string, number>(MARKS_MAX);
   private reports = 0;
 
   constructor(
@@ -132,19 +115,6 @@ export class HookWatch {
     return this.missing.get(sessionKey(caller, session)) === true;
   }
 
-  /** Reports that a secret was hidden from the session, unless the server knows that. */
-  noteHiding(caller: Caller, session = UNNAMED_SESSION): Promise<void> | undefined {
-    const owner = hookOwnerOf(caller);
-    if (!owner || !this.outage.isUp) return undefined;
-    const key = sessionKey(caller, session);
-    const nowMs = this.clock.monotonicMs();
-    const ageMs = nowMs - (this.hidingNotedAtMs.get(key) ?? -Infinity);
-    if (ageMs < HIDING_REPORTED_EVERY_MS) return undefined;
-    return this.server.noteHiding({ session, ...owner }).then((isNoted) => {
-      if (isNoted) this.hidingNotedAtMs.set(key, nowMs);
-    });
-  }
-
   /** Sends a report. A lost one is not repeated, because the next results cause another. */
   private async report(results: Report): Promise<void> {
     if (this.reports >= REPORTS_MAX) return;
@@ -155,7 +125,7 @@ export class HookWatch {
   }
 }
 
-function sessionKey(
+export function sessionKey(
   { device, workload, agent }: Pick<Report, 'device' | 'workload'> & Pick<Caller, 'agent'>,
   session: string | undefined,
 ): string {
@@ -163,7 +133,7 @@ function sessionKey(
 }
 
 /** Returns who would run the hook. Only the server knows whether a workload has opted in. */
-function hookOwnerOf({
+export function hookOwnerOf({
   device,
   user,
   agent,

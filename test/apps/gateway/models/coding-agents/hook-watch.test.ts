@@ -13,10 +13,7 @@ function watching(caller: object = CALLER) {
   const outage = { isUp: true };
   const server = {
     isMissing: false,
-    isNoting: true,
-    hidingReports: 0,
     check: async (results: any) => reports.push(results.withinMs) > 0 && server.isMissing,
-    noteHiding: async () => ++server.hidingReports > 0 && server.isNoting,
   };
   const watch = new HookWatch(server, outage, { ...systemClock, monotonicMs: () => nowMs });
   const request = (body: object): void => {
@@ -91,15 +88,4 @@ t.test('a session counts as missing its hook from the server’s answer on', asy
   converse(claude);
   await setImmediate();
   t.strictSame([watch.isMissing(CALLER, 's'), watch.isMissing(CALLER, 'other')], [true, false]);
-});
-
-t.test('a hidden secret is reported until the server has noted its session', async (t) => {
-  const { watch, server } = watching();
-  for (const isNoting of [false, true, true]) {
-    server.isNoting = isNoting;
-    await watch.noteHiding(CALLER, 's');
-  }
-  t.equal(server.hidingReports, 2);
-  await watch.noteHiding(CALLER, 'other');
-  t.equal(server.hidingReports, 3);
 });
