@@ -102,3 +102,53 @@ onEachBackend(
     t.strictSame([(await list(two)).length, (await hidden()).length], [2, 101]);
   },
 );
+
+onEachBackend(
+  'a user marks only their own values, and only for their own calls',
+  WANTED,
+  async (one, two, t) => {
+    const send = await openPage(t, two, ACTORS);
+    const { secret } = await signIn(two, 'ann');
+    const findings = one.ask(secretFindings);
+    const { version } = await findings.createFingerprintKey('key');
+    await Promise.all([note(one, 'ann', 'a', [OLD_KEY], true), note(one, 'bob', 'b')]);
+    const page = { after: '', limit: 9 };
+    const [[own], [ofBob]] = [await findings.listHidden(page), await list(one)];
+    const pathOf = (finding: any, end: string) => `/api/v1/secret-findings/${finding.id}/${end}`;
+    const close = async (finding: any, everyone?: boolean) =>
+      (await send(secret, 'POST', pathOf(finding, 'close'), { resolution: 'harmless', everyone }))
+        .status;
+    t.strictSame([await close(ofBob), await close(own, true)], [404, 403]);
+    t.equal(await close(own), 409, 'a value without a readable fingerprint is not called marked');
+
+    const mark = ({ id }: any, isForEveryone: boolean) => {
+      const fingerprints = { own: `own ${id}`, shared: `shared ${id}` };
+      const by = { type: 'admin', id: 'a' };
+      return findings.close({ id, resolution: 'harmless', fingerprints, isForEveryone, by });
+    };
+    const unmark = async (finding: any) =>
+      (await send(secret, 'DELETE', pathOf(finding, 'harmless'))).status;
+    await Promise.all([mark(own, false), mark(ofBob, false)]);
+    t.not((await two.ask(secretFindings).fingerprintKey())?.version, version);
+    t.strictSame([await unmark(ofBob), await unmark(own), await unmark(own)], [404, 200, 404]);
+    await note(one, 'ann', 'a', [OLD_KEY], true);
+    await mark(own, true);
+    await mark(own, false);
+    t.equal(await unmark(own), 404, 'a mark for everyone is an administrator’s');
+    t.strictSame((await two.ask(secretFindings).harmlessFingerprints()).toSorted(), [
+      `own ${ofBob!.id}`,
+      `shared ${own!.id}`,
+    ]);
+  },
+);
+
+onEachBackend(
+  'replicas that create the key concurrently agree on it',
+  WANTED,
+  async (one, two, t) => {
+    const create = ({ ask }: BackendReplica, key: string) =>
+      ask(secretFindings).createFingerprintKey(key);
+    const [first, second] = await Promise.all([create(one, 'first'), create(two, 'second')]);
+    t.strictSame(first, second);
+  },
+);
