@@ -51,7 +51,7 @@ export const NAMED_SHAPES: readonly string[] = [
   // The next argument of a call or a command, or the argument of a setter.
   `(?:${QUOTE},${BLANK}|\\()${BEFORE_LITERAL}`,
   // An option, a directive, a row of a table, or a sentence.
-  `${SPACE}{1,64}(?:${BORDER}${GAP}|is )?`,
+  `${SPACE}{1,64}(?:${BORDER}${GAP}|is )?(?!-)`,
 ];
 
 /** What can precede a value in an `Authorization` header. */
@@ -74,7 +74,7 @@ export const POSITIONAL_SHAPES: readonly PositionalShape[] = [
   { kind: 'Redis password', before: String.raw`\b(?:redis|valkey)-cli${ARGUMENTS} -a ` },
   {
     kind: 'login password',
-    before: String.raw`\b(?:sshpass|login|mongo[a-z]{0,8})${ARGUMENTS} -p `,
+    before: String.raw`\b(?:sshpass -p ?|(?:login|mongo[a-z]{0,8})${ARGUMENTS} -p )`,
   },
   {
     kind: 'curl password',

@@ -48,10 +48,22 @@ export class ArgumentMasking {
   private member(object: JsonObject, name: string): Json {
     const value = object[name] as Json;
     if (name === 'command' && typeof value === 'string') return this.command(value);
+    if (typeof value === 'string') return this.field(name, value);
     const isWords = Array.isArray(value) && value.every((item) => typeof item === 'string');
     if (!isWords || !WORD_LISTS.has(name)) return this.value(value);
     const program = object['command'] ?? object['cmd'] ?? object['program'];
     return this.words(typeof program === 'string' ? [program] : [], value);
+  }
+
+  /** A gateway reads a field together with its name, which can reveal its value as a secret. */
+  private field(name: string, value: string): Json {
+    const masked = this.value(value);
+    if (masked !== value || /\s/.test(value)) return masked;
+    const before = `${name}: "`;
+    const isSecret = this.masking
+      .matchesIn(`${before}${value}"`, true)
+      .some(([start]) => start >= before.length);
+    return isSecret ? premasked(value, this.masking.maskOf(value)) : value;
   }
 
   private command(text: string): string {

@@ -1,5 +1,6 @@
-/** The default masking profile: detects secrets by common names and by known token formats. */
+/** The default masking profile: common names, known token formats, and what gateways hide. */
 
+import { locateCredentials } from '#secrets/credentials.js';
 import { isNamed, type OwnFormat, patternsOf } from '#secrets/own-formats.js';
 import { SECRET_FORM } from '#secrets/secret-forms.js';
 import { type Masking, type MaskingKey, prepareMasking } from './masking.js';
@@ -42,6 +43,7 @@ export const DEFAULT_MASKING: MaskingProfile = {
   patterns: [...SECRET_PATTERNS, ...SECRET_TEXTS].map((rule): PatternRule => {
     return { ...rule, treatment: 'recognise' };
   }),
+  locate: (text) => locateCredentials(text),
 };
 
 /** Returns the default masking, to which a company's own formats can be added at any time. */
@@ -53,11 +55,12 @@ export function defaultMaskingWithFormats(
   return {
     ...standard,
     mask: (value, name) => current.mask(value, name),
-    matchesIn: (text) => current.matchesIn(text),
+    matchesIn: (text, isStrict) => current.matchesIn(text, isStrict),
     setFormats(formats) {
       const patterns = [...DEFAULT_MASKING.patterns, ...formats.map(maskingRuleOf)];
-      current =
-        formats.length > 0 ? prepareMasking({ ...DEFAULT_MASKING, patterns }, key) : standard;
+      const locate = (text: string) => locateCredentials(text, formats);
+      const profile = { ...DEFAULT_MASKING, patterns, locate };
+      current = formats.length > 0 ? prepareMasking(profile, key) : standard;
     },
   };
 }

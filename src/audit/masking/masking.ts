@@ -11,6 +11,7 @@ import { allMatches } from '#runtime/text/all-matches.js';
 import type { Json } from '../format/canonical-json.js';
 import { MASK_PREFIX } from '../format/format.js';
 import { prepareFields, ValuePath } from './fields.js';
+import { rangesOf, uncovered } from './located.js';
 import { compile, prefiltersOf, type Range } from './patterns.js';
 import {
   invalid,
@@ -43,8 +44,11 @@ export interface Masking {
    * nests too deeply.
    */
   mask(value: unknown, name: string): Masked;
-  /** Where the patterns match. Matches of different patterns can overlap. */
-  readonly matchesIn: (text: string) => readonly Range[];
+  /**
+   * Where the profile finds secrets. The ranges can overlap. `isStrict` leaves out the patterns,
+   * which also match values that only may be secrets.
+   */
+  readonly matchesIn: (text: string, isStrict?: boolean) => readonly Range[];
   /** The replacement by which a secret can be recognized. */
   readonly maskOf: (secret: string) => string;
 }
@@ -73,10 +77,29 @@ export function prepareMasking(profile: MaskingProfile, key: MaskingKey): Maskin
     treatment === 'remove' ? REMOVED : `[hmac-sha256:${key.keyId}:${macOf(key.secret, text)}]`;
   const prefilters = prefiltersOf(profile.patterns);
   const clean = new BoundedCache<string, true>(KNOWN_TEXTS_MAX);
+  const mayMatch = (text: string): boolean => prefilters.some((sign) => sign.test(text));
+  const patternsIn = (text: string): Range[] => {
+    if (!mayMatch(text)) return [];
+    const matches = patterns.flatMap(({ expression }) => allMatches(text, expression));
+    return matches.map(({ 0: match, index }) => [index, index + match.length]);
+  };
+  const locatedIn = (text: string): Range[] => rangesOf(profile.locate?.(text) ?? []);
+  // A secret that a pattern masks whole is left to it, so that it has one mask in all releases.
+  const maskLocated = (text: string, located: readonly Range[]): string => {
+    let masked = '';
+    let at = 0;
+    for (const [start, end] of uncovered(located, patternsIn(text))) {
+      masked += text.slice(at, start) + replacement('recognise', text.slice(start, end));
+      at = end;
+    }
+    return masked + text.slice(at);
+  };
   const maskText = (text: string): string => {
     if (clean.has(text)) return text;
     let masked = text.toWellFormed();
-    if (!prefilters.some((sign) => sign.test(masked))) {
+    const located = locatedIn(masked);
+    if (located.length > 0) masked = maskLocated(masked, located);
+    else if (!mayMatch(masked)) {
       if (masked.length <= KNOWN_CHARACTERS_MAX) clean.set(masked, true);
       return masked;
     }
@@ -87,10 +110,10 @@ export function prepareMasking(profile: MaskingProfile, key: MaskingKey): Maskin
   };
   return {
     profile: profile.name,
-    matchesIn: (text) => {
-      if (!prefilters.some((sign) => sign.test(text))) return [];
-      const matches = patterns.flatMap(({ expression }) => allMatches(text, expression));
-      return matches.map(({ 0: match, index }) => [index, index + match.length]);
+    matchesIn: (text, isStrict = false) => {
+      if (isStrict) return locatedIn(text);
+      const matches = patternsIn(text);
+      return matches.concat(uncovered(locatedIn(text), matches));
     },
     maskOf: (secret) => replacement('recognise', secret),
     mask: (value, name) => {

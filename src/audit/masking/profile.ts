@@ -1,5 +1,6 @@
 /** What a masking profile consists of, and the values that its compiled parts share. */
 import { CodedError } from '#runtime/failure.js';
+import type { Span } from '#secrets/credential.js';
 
 /**
  * `remove` leaves nothing of the value. `recognise` leaves an HMAC, so that equal values can be
@@ -38,6 +39,8 @@ export interface MaskingProfile {
   readonly name: string;
   readonly fields: readonly FieldRule[];
   readonly patterns: readonly PatternRule[];
+  /** Finds further secrets in a string, which get an HMAC. Must run in linear time. */
+  readonly locate?: (text: string) => readonly Span[];
 }
 
 /** Cache size for names and short strings. Most repeat, but callers can send any number of them. */

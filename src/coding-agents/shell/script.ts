@@ -18,7 +18,7 @@ import {
   type SyntaxNode,
   type Word,
 } from 'unbash';
-import { summaryOf, tooDeep } from '../hooks/actions.js';
+import { ActionList, SUMMARY_DIGEST, summaryOf, tooDeep } from '../hooks/actions.js';
 import { commandFacts } from '../hooks/command-facts.js';
 import { type Facts, withoutDefaults } from '../hooks/facts.js';
 import type { Text } from '../hooks/files.js';
@@ -36,7 +36,7 @@ import { type Runner, requireDepth } from './runner.js';
 import { REMOTE_WORKSPACE, RemoteActions, type RemoteCall, remoteCallOf } from './ssh.js';
 import { guessesOf, known } from './variables.js';
 import { type Argument, ELIDED, joined, requireFewArguments, valuesOf } from './words.js';
-import { embeddedCommands, innerOf, isEnvironmentSetup } from './wrappers.js';
+import { embeddedCommands, innerOf, isEnvironmentSetup, scriptAmong } from './wrappers.js';
 
 /**
  * The deepest syntax tree. The parser skips what is nested more deeply, and reports only a syntax
@@ -204,7 +204,8 @@ export class Script {
     // The inner command is added first, so that a call is reported under it when all actions have
     // the same result.
     if (inner === undefined || ('command' in inner && inner.command.length === 0)) {
-      const run = runOf(program, args, computed);
+      const script = remote?.command ?? scriptAmong(args);
+      const run = runOf(program, this.withoutDocuments(args, script, within), computed);
       for (const facts of this.factsOf(name, args, outer)) actions.add({ ...run, ...facts });
       if (inner === undefined && operands) this.addEffects(program, operands, outer);
     } else {
@@ -263,6 +264,25 @@ export class Script {
     const there = { ...outer, remote: { ...own, pipe } };
     if (runsInput && this.inputsOf(outer).length > 0) this.runInput(there);
     else this.runArguments(command, there);
+  }
+
+  /**
+   * Returns `args` without the here-documents in `script`, which is those of them that a shell on
+   * another machine or in a container runs. This reading only summarizes, and adds no action.
+   */
+  private withoutDocuments(
+    args: readonly Argument[],
+    script: readonly Argument[],
+    outer: Outer,
+  ): readonly Argument[] {
+    const [first] = script;
+    if (first === undefined || !script.some(({ value }) => value.includes('<<'))) return args;
+    const remote = readingState(REMOTE_WORKSPACE, new ActionList(), this.state.flow.work);
+    const text = this.runArguments(script, { ...outer, remote });
+    if (text === undefined) return args;
+    // The server replaces digests with HMACs only in the source, and not in a command's facts.
+    const summarized = { ...first, value: text.replace(SUMMARY_DIGEST, ELIDED) };
+    return args.toSpliced(args.indexOf(first), script.length, summarized);
   }
 
   /** Whether the command only loads a tool's environment, as `eval "$(pyenv init -)"` does. */
@@ -325,17 +345,25 @@ export class Script {
     }
   }
 
-  /** Reads arguments as a nested script, as for `sh -c` and `eval`. */
-  private runArguments(words: readonly Argument[], outer: Outer, language?: Language): void {
+  /**
+   * Reads arguments as a nested script, as for `sh -c` and `eval`. Returns the script's summarized
+   * source, or undefined if it has nothing to summarize.
+   */
+  private runArguments(
+    words: readonly Argument[],
+    outer: Outer,
+    language?: Language,
+  ): string | undefined {
     const first = words[0];
     const last = words.at(-1);
-    if (first === undefined || last === undefined) return;
+    if (first === undefined || last === undefined) return undefined;
     const value = words.map((word) => word.value).join(' ');
     const computed = outer.computed || words.some((word) => word.computed);
     const text = this.nested({ value, computed }, outer, language);
-    if (text === value) return;
+    if (text === value) return undefined;
     const whole = withDigest(text, { value, computed }, this.source.slice(first.pos, last.end));
     this.edits.push({ pos: first.pos, end: last.end, text: `'${whole.replaceAll("'", "'\\''")}'` });
+    return text;
   }
 
   /** Reads standard input as a nested script. Unknown input yields the unknown program. */
@@ -379,8 +407,8 @@ export class Script {
 
   /** Returns the argument, or a placeholder if it contains file content that was summarized. */
   private edited(arg: Argument): Argument {
-    const isEdited =
-      /<<|\*\*\* |@['"]\r?\n/.test(arg.value) && this.edits.some(({ pos }) => pos === arg.pos);
+    const covers = ({ pos, end }: Edit): boolean => pos <= arg.pos && arg.end <= end;
+    const isEdited = /<<|\*\*\* |@['"]\r?\n/.test(arg.value) && this.edits.some(covers);
     return isEdited ? { ...arg, value: ELIDED } : arg;
   }
 

@@ -120,6 +120,14 @@ export function innerOf(program: string, args: readonly Argument[]): Inner | und
   return program === 'watch' ? { script: command } : { command, options: args.slice(0, start) };
 }
 
+/** The script of a shell that a program starts elsewhere, as in `docker exec db sh -c …`. */
+export function scriptAmong(args: readonly Argument[]): readonly Argument[] {
+  if (!args.some(({ value }) => value.includes('<<'))) return [];
+  const at = args.findLastIndex(({ value }) => SHELLS.has(value.replace(/^\/[\w/]*\//, '')));
+  const inner = at < 0 ? undefined : scriptOfShell(args.slice(at + 1));
+  return inner !== undefined && 'script' in inner ? inner.script : [];
+}
+
 /**
  * The commands of `find -exec` and `xcrun`, the script that Node runs, or a Halos program that pnpm
  * or Yarn runs. Unlike a wrapper, these programs keep their own facts.

@@ -1,6 +1,7 @@
 /** Commands behind `ssh`, under the starter policy. None is ever run. */
 import t from 'tap';
 import { isDecidedBy, localRequest } from '#coding-agents/hooks/requests.js';
+import { shellCall } from '#coding-agents/shell/shell.js';
 import { acceptPolicy } from '#policy/policy.js';
 import { STARTER } from '#test/fixtures/hooks/starter.js';
 import { actionsOf, decide, MAC } from './fixtures/decide.js';
@@ -26,6 +27,37 @@ t.test('a literal remote command is decided like a local one', async (t) => {
   }
   t.equal(decide('ssh a "crontab -r"', 'powershell'), 'confirm');
   t.equal(decide('ssh a cat < ~/.aws/credentials', 'posix'), 'deny', 'a redirection is local');
+});
+
+t.test('a here-document for another machine or a container is in no action', async (t) => {
+  const script = "cat > /srv/app/.env <<'EOF'\nfile/content\nEOF\nsystemctl restart shop";
+  const quoted = `'${script.replaceAll("'", '')}'`;
+  for (const command of [
+    `ssh web "${script}"`,
+    `ssh web "cd $APP; ${script}"`,
+    `timeout 9 ssh web sudo sh -c "${quoted}"`,
+    `ssh jump "ssh web ${quoted}"`,
+    `ssh web <<'END'\n${script}\nEND`,
+    `ssh web "docker exec app sh -c ${quoted}"`,
+    `sudo docker compose exec -T app /bin/bash -lc "${script}"`,
+    `kubectl exec web -- sh -c "${script}"`,
+    `sudo sh -c "${script}"`,
+    `bash -c "${script}"`,
+  ]) {
+    const { actions, arguments: source } = shellCall(command, MAC);
+    t.notMatch(JSON.stringify([actions, source]), /file\/content/, command);
+    t.notMatch(JSON.stringify(actions), /sha256:/, 'no digest lets a reader test guesses');
+    t.match(JSON.stringify(source), /sha256:.*systemctl restart shop/, 'the commands stay');
+  }
+});
+
+t.test('a rule sees the commands in a container’s script, which are no actions', async (t) => {
+  const command = 'docker exec app sh -c "sh <<EOF\nreboot\nEOF\ncat > a <<EOF\ntext\nEOF"';
+  const runs = actionsOf(command, 'posix').filter(({ action }) => action === 'shell:run');
+  t.strictSame(
+    runs.map((one) => one.command),
+    ['docker exec app sh -c sh <<EOF\nreboot\nEOF\ncat > a <<EOF\n[5 bytes, …]\nEOF'],
+  );
 });
 
 t.test('facts about local files never describe a remote machine', async (t) => {

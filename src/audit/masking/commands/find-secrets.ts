@@ -3,6 +3,7 @@
  * operators, variables and substitutions always stay visible.
  */
 import { allMatches } from '#runtime/text/all-matches.js';
+import type { Masking } from '../masking.js';
 import type { Range } from '../patterns.js';
 import { programOf, secretArguments } from './program-arguments.js';
 import { assignmentsIn, isOpaque, isPath, statementsIn, withoutCode } from './secret-values.js';
@@ -15,8 +16,7 @@ export interface Secret {
   readonly ranges: readonly Range[];
 }
 
-/** The matches of the masking profile's patterns. */
-export type Matcher = (text: string) => readonly Range[];
+export type Matcher = Masking['matchesIn'];
 
 /** Each level of quoted scripts reads their text once more. */
 const NESTING_MAX = 6;
@@ -143,9 +143,15 @@ class Finder {
     const joined = words.map(({ value }) => value).join(' ');
     const starts = new Set<number>();
     for (const range of this.matcher(joined)) starts.add(withoutCode(joined, range)[0]);
+    const certain = this.matcher(joined, true).toReversed();
     let at = 0;
     for (const [index, word] of words.entries()) {
       const { value } = word;
+      while ((certain.at(-1)?.[0] ?? Infinity) < at + value.length) {
+        const [start = at, end = at] = certain.pop() ?? [];
+        if (start < at || end > at + value.length) continue;
+        this.add(word, withoutCode(value, [start - at, end - at]));
+      }
       const isName = /^-|^\w+=$/.test(words[index - 1]?.value ?? '-');
       const isValue = /^[^\s-]\S*$/.test(value) && /[\dA-Z]/.test(value) && !isPath(value);
       if (starts.has(at) && isValue && !isName) this.addValue(word, [0, value.length], true);
