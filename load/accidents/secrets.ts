@@ -11,7 +11,6 @@ import { JsonObject } from '#apps/gateway/http/json-object.js';
 import { findCredentials } from '#secrets/credentials.js';
 import { requestTails } from '../data/conversation.js';
 
-const TEXT_FILE = /\.(?:[cm]?[jt]s|py|pm|go|h|sh|md|rst|txt|json|ya?ml|toml|conf|html|xml)$/;
 /** A tool returns no larger file. */
 const FILE_BYTES_MAX = 256 * 1024;
 const SESSIONS = 300;
@@ -34,28 +33,31 @@ function microsecondsPerCall(): { first: number; later: number } {
   return { first, later: later.reduce((sum, one) => sum + one) / later.length };
 }
 
-function reportAlarms(directories: readonly string[]): void {
-  const values = new Set<string>();
-  let bytes = 0;
-  const paths = directories.flatMap((directory) =>
-    readdirSync(directory, { recursive: true, encoding: 'utf8' }).map((name) =>
-      join(directory, name),
-    ),
-  );
-  for (const path of paths.filter((one) => TEXT_FILE.test(one))) {
-    const stats = lstatSync(path);
-    if (!stats.isFile() || stats.size > FILE_BYTES_MAX) continue;
-    bytes += stats.size;
-    for (const { kind, value } of findCredentials(readFileSync(path, 'latin1'), Infinity)) {
-      if (!values.has(value)) console.log(`${kind}: ${path}`);
-      values.add(value);
-    }
+/** Returns the text files below a directory, but not those that a symbolic link leads to. */
+function* textsBelow(directory: string): Generator<{ path: string; text: string }> {
+  for (const entry of readdirSync(directory, { recursive: true, withFileTypes: true })) {
+    const path = join(entry.parentPath, entry.name);
+    if (!entry.isFile() || lstatSync(path).size > FILE_BYTES_MAX) continue;
+    const text = readFileSync(path, 'latin1');
+    if (text !== '' && !text.includes('\0')) yield { path, text };
   }
-  console.log(`${values.size} different alarms in ${(bytes / 1e6).toFixed(0)} MB`);
+}
+
+function reportAlarms(directory: string): void {
+  let fileCount = 0;
+  let flaggedCount = 0;
+  for (const { path, text } of textsBelow(directory)) {
+    const kinds = new Set(findCredentials(text, Infinity).map(({ kind }) => kind));
+    fileCount += 1;
+    if (kinds.size === 0) continue;
+    flaggedCount += 1;
+    console.log(`  ${path}: ${[...kinds].join(', ')}`);
+  }
+  console.log(`${directory}: ${flaggedCount} of ${fileCount} text files are flagged`);
 }
 
 // The first round warms up the compiler.
 microsecondsPerCall();
 const { first, later } = microsecondsPerCall();
 console.log(`CPU time: ${first.toFixed(0)} µs for a whole history, ${later.toFixed(0)} µs later`);
-reportAlarms(process.argv.slice(2));
+for (const directory of process.argv.slice(2)) reportAlarms(directory);

@@ -7,12 +7,12 @@
  * over the text once and looks a bounded distance around a match, so the scan takes linear time.
  */
 
-import { withoutColors } from './colors.js';
 import { type Credential, type LocatedCredential, SECRET_LENGTH_MIN } from './credential.js';
 import { decodedText } from './encodings.js';
 import { namedSecretsIn } from './named-secrets.js';
 import type { OwnFormat } from './own-formats.js';
 import { ownSecretsIn } from './own-secrets.js';
+import { plainTextOf } from './plain-text.js';
 import { positionalSecretsIn } from './positional-secrets.js';
 import { privateKeysIn } from './private-keys.js';
 import { encodedAwsSecrets, tokensIn } from './tokens.js';
@@ -40,12 +40,12 @@ export function locateCredentials(
   formats: readonly OwnFormat[] = [],
 ): LocatedCredential[] {
   if (text.length < SECRET_LENGTH_MIN) return [];
-  const found = credentialsIn(text, formats, true);
-  const plain = withoutColors(text);
-  if (plain === undefined) return withoutRepeats(found);
-  // A color can split a name or a token, but it can also be all that separates two words.
-  const uncolored = credentialsIn(plain.text, formats, true);
-  return withoutRepeats([...uncolored.map((one) => ({ ...one, ...plain.spanOf(one) })), ...found]);
+  const plain = plainTextOf(text);
+  if (plain === undefined) return withoutRepeats(credentialsIn(text, formats, true));
+  const found = credentialsIn(plain.text, formats, true);
+  const placed = found.map((one) => ({ ...one, ...plain.spanOf(one) }));
+  // A color can be all that separates a token from the word before it.
+  return withoutRepeats(placed.concat(ownSecretsIn(text, formats), tokensIn(text).tokens));
 }
 
 function credentialsIn(

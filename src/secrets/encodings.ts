@@ -1,6 +1,6 @@
 /** Undoes the encodings of a secret, so that it has the same value wherever it is written. */
 
-const ESCAPE = /\\+(?:u00([2-7][\da-f])|(["'/$`])|(?![\\]))/gi;
+const ESCAPE = /\\+(["'/$`]?)/g;
 const BASE64 = /^(?:[A-Za-z\d+/]{4})+(?:[A-Za-z\d+/]{2}==|[A-Za-z\d+/]{3}=)?$/;
 /** `echo` adds a line break to what it encodes. */
 const ONE_LINE = /^([ -~]+)\r?\n?$/;
@@ -9,10 +9,7 @@ const ENCODED_LENGTH_MAX = 4_096;
 
 /** Removes the escapes of any number of nested JSON strings. */
 export function unescaped(written: string): string {
-  if (!written.includes('\\')) return written;
-  return written.replace(ESCAPE, (_, code?: string, character?: string) => {
-    return code === undefined ? (character ?? '\\') : characterOf(code);
-  });
+  return written.replace(ESCAPE, (_, character: string) => character || '\\');
 }
 
 export function percentDecoded(written: string): string {
@@ -29,6 +26,6 @@ export function encodedLine(value: string): string | undefined {
   return ONE_LINE.exec(decodedText(value))?.[1];
 }
 
-function characterOf(hexCode: string): string {
+export function characterOf(hexCode: string): string {
   return String.fromCharCode(Number.parseInt(hexCode, 16));
 }

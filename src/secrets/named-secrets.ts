@@ -1,13 +1,13 @@
 /** Finds the secrets that a name reveals, such as `db_password: …` or `--api-key …`. */
 import { endOfMatch, matchAt } from './context.js';
-import type { LocatedCredential } from './credential.js';
+import { type LocatedCredential, SECRET_LENGTH_MIN } from './credential.js';
 import { encodedLine, percentDecoded } from './encodings.js';
 import { isEnvironmentVariable } from './environment-variables.js';
 import { changesClassOften, wordShareOf } from './randomness.js';
 import { classOf, isCompoundName, NAME_SIGN, nameBefore } from './secret-names.js';
-import { isExpression, isPlainlyRandom, type Origin, originOf } from './secret-values.js';
+import { isExpression, type Origin, originOf } from './secret-values.js';
 import { NAMED_SHAPES, QUOTE, SCHEME } from './shapes.js';
-import { valueAt, type WrittenValue } from './written-values.js';
+import { ValueReader, type WrittenValue } from './written-values.js';
 
 /** A name, and what stands around it. */
 interface Place {
@@ -49,32 +49,36 @@ const NAME_WORD_SHARE_MIN = 0.6;
 
 export function namedSecretsIn(text: string): LocatedCredential[] {
   const found: LocatedCredential[] = [];
+  const values = new ValueReader(text);
   SIGN.lastIndex = 0;
   while (SIGN.test(text)) {
     const nameEnd = endOfMatch(text, SIGN.lastIndex, NAME_REST);
     if (nameEnd === undefined) continue;
     SIGN.lastIndex = nameEnd;
-    let at = endOfMatch(text, nameEnd, SHAPE);
-    while (at !== undefined && endOfMatch(text, at, UNLIKE_A_WORD) !== undefined) {
-      const secret = secretAt(text, nameEnd, at);
-      if (secret === undefined) break;
-      found.push(secret);
-      SIGN.lastIndex = secret.end;
-      at = endOfMatch(text, secret.end, CHANGE);
-    }
+    const secret = secretAt(values, nameEnd, endOfMatch(text, nameEnd, SHAPE));
+    if (secret === undefined) continue;
+    const changed = secretAt(values, nameEnd, endOfMatch(text, secret.end, CHANGE));
+    found.push(secret);
+    if (changed !== undefined) found.push(changed);
+    SIGN.lastIndex = (changed ?? secret).end;
   }
   return found;
 }
 
-function secretAt(text: string, nameEnd: number, at: number): LocatedCredential | undefined {
+function secretAt(
+  values: ValueReader,
+  nameEnd: number,
+  at: number | undefined,
+): LocatedCredential | undefined {
+  const { text } = values;
+  if (at === undefined || endOfMatch(text, at, UNLIKE_A_WORD) === undefined) return undefined;
   const name = nameBefore(text, nameEnd);
   const delimiter = text.charAt(nameEnd - name.length - 1);
-  const written = valueAt(text, at, delimiter);
-  if (written === undefined) return undefined;
+  const written = values.read(at, delimiter);
+  if (written === undefined || written.value.length < SECRET_LENGTH_MIN) return undefined;
   const { start, end } = written;
   const separator = text.slice(nameEnd, start);
-  if (!written.isQuoted && isExpression(written.value)) return undefined;
-  const isEverywhere = isEnvironmentVariable(name, separator) && isPlainlyRandom(written.value);
+  const isEverywhere = isEnvironmentVariable(name, separator, written);
   const secret =
     evaluate(written, { name, delimiter, separator }) ??
     (isEverywhere ? { value: written.value, origin: 'random' } : undefined);
@@ -99,6 +103,7 @@ function evaluate(written: WrittenValue, place: Place): EvaluatedValue | undefin
   const { name, delimiter, separator } = place;
   // In `https://token:…@host` and `arn:…:secret:…`, the word is not a name.
   if (separator === ':' && (delimiter === '/' || delimiter === ':')) return undefined;
+  if (!written.isQuoted && isExpression(written.value)) return undefined;
   const nameClass = classOf(name);
   const isAssigned = ASSIGNS.test(separator);
   if (nameClass === undefined || (!isAssigned && isCompoundName(name))) return undefined;

@@ -3,7 +3,7 @@ import { matchAt } from './context.js';
 import type { LocatedCredential } from './credential.js';
 import { originOf } from './secret-values.js';
 import { POSITION_SIGN, POSITIONAL_SHAPES } from './shapes.js';
-import { valueAt } from './written-values.js';
+import { ValueReader } from './written-values.js';
 
 const SIGN = new RegExp(`(?:${POSITION_SIGN})(?=\\S{8})`, 'g');
 const SHAPES = POSITIONAL_SHAPES.map(({ kind, before }) => {
@@ -12,11 +12,12 @@ const SHAPES = POSITIONAL_SHAPES.map(({ kind, before }) => {
 
 export function positionalSecretsIn(text: string): LocatedCredential[] {
   const found: LocatedCredential[] = [];
+  const values = new ValueReader(text);
   SIGN.lastIndex = 0;
   while (SIGN.test(text)) {
     const at = SIGN.lastIndex;
     const shape = SHAPES.find(({ pattern }) => matchAt(text, at, pattern) !== null);
-    const written = shape && valueAt(text, at);
+    const written = shape && values.read(at);
     if (shape === undefined || written === undefined) continue;
     SIGN.lastIndex = Math.max(at, written.end);
     const origin = originOf(written.value);

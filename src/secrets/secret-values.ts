@@ -105,7 +105,7 @@ export function originOf(value: string): Origin | undefined {
 export function isPlainlyRandom(value: string): boolean {
   if (isWebToken(value)) return hasRandomSignature(value);
   if (value.length < RANDOM_LENGTH_MIN || value.length > VALUE_LENGTH_MAX) return false;
-  if (!/\d/.test(value) || /[^!-~]|["'`\\]/.test(value) || !looksRandom(value)) return false;
+  if (!/\d/.test(value) || /^[$<]|[^!-~]|["'`\\]/.test(value) || !looksRandom(value)) return false;
   return !NEVER_SECRET.test(value) && !isIdentifier(value);
 }
 

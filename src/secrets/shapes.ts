@@ -47,7 +47,7 @@ export const NAMED_SHAPES: readonly string[] = [
   `(?<=auth) ?[=:] ?[([]${QUOTE}[\\w.@-]{1,64}${QUOTE}, ?(?=${QUOTE})`,
   // An assignment, a field, a header or a parameter, also with Markdown's emphasis.
   `${NAME_END}(?:\\*\\*| \\d)?${GAP}` +
-    `(?:=>|={2,3} ?(?=${QUOTE})|[:?]?=|:(?!:)(?:\\*\\*)?)${GAP}(?:${BEFORE_LITERAL})?`,
+    `(?:=>|={2,3} ?(?=${QUOTE})|(?:(?<!["'])[:?])?=|:(?!:)(?:\\*\\*)?)${GAP}(?:${BEFORE_LITERAL})?`,
   // The next argument of a call or a command, or the argument of a setter.
   `(?:${QUOTE},${BLANK}|\\()${BEFORE_LITERAL}`,
   // An option, a directive, a row of a table, or a sentence.
@@ -66,7 +66,7 @@ export interface PositionalShape {
 const ARGUMENTS = String.raw`\b[^\r\n|;&]{0,200}`;
 const USER = String.raw`(?:${QUOTE})?[\w.@-]{0,64}:`;
 /** The port, the database and the user in a line of `.pgpass`. */
-const PGPASS_FIELDS = String.raw`:(?:\d{4,5}|\*):[\w*-]{1,63}:[\w.@*-]{1,63}:`;
+const PGPASS_FIELDS = String.raw`:(?:\d{4,5}|\*):[\w*-]{1,63}:[\w.@*-]{1,63}:(?![\w.@*-]{1,63}:)`;
 
 /** The places that reveal a password without naming it. */
 export const POSITIONAL_SHAPES: readonly PositionalShape[] = [

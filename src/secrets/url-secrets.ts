@@ -1,7 +1,7 @@
 /** Finds the passwords and tokens in a URL that have no name, or a name that only URLs have. */
 import { matchAt } from './context.js';
 import type { LocatedCredential } from './credential.js';
-import { percentDecoded, unescaped } from './encodings.js';
+import { percentDecoded } from './encodings.js';
 import { changesClassOften, isPlaceholder, looksRandom } from './randomness.js';
 import { originOf } from './secret-values.js';
 
@@ -9,7 +9,7 @@ import { originOf } from './secret-values.js';
 const WITH_PASSWORD = /:\/\/([\w.%+~@-]{0,128}):([\w.%+~!&=^*$-]{8,256})@([\w.-]{1,253})/y;
 /** Many clients accept a password whose symbols are not percent-encoded, or only a token. */
 const WITH_ANY_SECRET =
-  /:\/\/(?:([\w.%+~@-]{0,128}):((?:[\w.%+~!&=^*$#?()@-]|\\{1,4}u0026){8,256})|([\w-]{32,256}))@\w/y;
+  /:\/\/(?:([\w.%+~@-]{0,128}):([\w.%+~!&=^*$#?()@-]{8,256})|([\w-]{32,256}))@\w/y;
 /** Includes a name without a dot, such as that of a service in a Compose file. */
 const LOCAL_HOST = /^[^.]*$|^(?:127|0)\.|\.(?:localhost|local|test|invalid|docker\.internal)$/i;
 const PASSWORD_PLACEHOLDER = /^[$%*]|^__.*__$|p(?:a|%40|4)ss|pwd|secret|token|changeme|user_?name/i;
@@ -61,7 +61,7 @@ function otherSecretAt(text: string, at: number): LocatedCredential | undefined 
   if (whole === undefined || written === undefined || written === user) return undefined;
   const end = at + whole.lastIndexOf('@');
   if (token !== undefined && matchAt(text, end, SENTRY_HOST) !== null) return undefined;
-  const value = percentDecoded(unescaped(written));
+  const value = percentDecoded(written);
   const origin = originOf(value);
   if (origin === undefined) return undefined;
   const start = end - written.length;

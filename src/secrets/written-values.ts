@@ -1,5 +1,5 @@
 /** Finds where a value ends, in whatever language it is written. */
-import { matchAt, textBefore } from './context.js';
+import { endOfMatch, matchAt, textBefore } from './context.js';
 import type { Span } from './credential.js';
 import { unescaped } from './encodings.js';
 import { QUOTE, SCHEME } from './shapes.js';
@@ -12,77 +12,110 @@ export interface WrittenValue extends Span {
 
 /** A JSON web token with many claims fits. */
 const LENGTH_MAX = 4_096;
+/**
+ * A value can contain further names, as a connection string does, whose values are read again. This
+ * bounds the rereading, far above what real files need.
+ */
+const READS_PER_CHARACTER_MAX = 4;
+
 const OPENING = new RegExp(`(${QUOTE})?(?:${SCHEME})?`, 'iy');
-/** An escape, unless it is one of a space or a control character. */
-const ESCAPE = String.raw`\\{1,8}(?:u00[2-7][\da-fA-F]|[^\s\\nrtu"'\x60])`;
-/** A letter beyond ASCII, as a character or as two bytes of UTF-8. Wider ones are punctuation. */
-const LETTER = String.raw`[\xc2-\xdf][\x80-\xbf]|[\xc0-\xff](?![\x80-\xbf])`;
-/** A quote ends a word, unless the word continues after it. */
-const WORD = new RegExp(
-  String.raw`(?:[!#-&(-[\]-_a-~]|${ESCAPE}|${LETTER}|\\{0,7}["'\x60](?=\w)){1,${LENGTH_MAX}}`,
-  'y',
-);
-const QUOTES = new RegExp(QUOTE, 'g');
-/** What follows a value within one word: a command, a closing tag or a further parameter. */
-const NEXT_PART = /&&|<\/|\]\]>|[&;,](?:amp;)?(?:[a-z]+[\w.]*|[A-Z][A-Za-z_]{2,})=(?!$)/;
-/** The next key of a connection string can have a space, as `User ID` has. */
-const NEXT_KEY = /;(?:[A-Z][a-z]+|[A-Z]+)$/;
-const CLOSERS: Readonly<Record<string, string>> = { ')': '(', ']': '[', '}': '{' };
+const ONE_QUOTE = new RegExp(QUOTE, 'y');
+const CHARACTER = [
+  // Any printable character but a space, a quote or a backslash.
+  String.raw`[!#-&(-[\]-_a-~]`,
+  // An escape, unless it is one of a quote or a control character.
+  String.raw`\\{1,8}[^\s\\nrtu"'\x60]`,
+  // A letter beyond ASCII, as two bytes of UTF-8 or as itself. Wider characters are punctuation.
+  String.raw`[\xc2-\xdf][\x80-\xbf]|[\xc0-\xff](?![\x80-\xbf])`,
+].join('|');
+const UNTIL_QUOTE = new RegExp(`(?:${CHARACTER}){0,${LENGTH_MAX}}`, 'y');
+
+/** What can follow a value without a space. */
+const NEXT_PART = [
+  // A command, or the end of an element.
+  String.raw`&&|</|\]\]>`,
+  // A further parameter.
+  String.raw`[&;,](?:amp;)?(?:[a-z](?:\w{0,32}|[a-z.]{1,32}\.\w{1,32})|[A-Z][A-Za-z_]{2,32})=(?![\s"'])`,
+  // A key of a connection string that has a space, as `User ID` has.
+  ';[A-Z][A-Za-z]{1,16} [A-Za-z ]{2,32}=',
+].join('|');
+
+/** A quote ends a value that has no opening quote, unless the word continues after the quote. */
+function bareValueUntil(end: string): RegExp {
+  return new RegExp(`(?:(?!${end})(?:${CHARACTER}|${QUOTE}(?=\\w))){0,${LENGTH_MAX}}`, 'y');
+}
+
+const BARE_VALUE = bareValueUntil(NEXT_PART);
+const QUERY_VALUE = bareValueUntil(`${NEXT_PART}|&\\w{1,32}=|\\)`);
+/** By the character before a name, the value of that name in a list. */
+const LISTED_VALUES = new Map([
+  ['?', QUERY_VALUE],
+  ['&', QUERY_VALUE],
+  [';', bareValueUntil(`${NEXT_PART}|;`)],
+  [',', bareValueUntil(`${NEXT_PART}|,`)],
+]);
+
+const OPENERS = new Map([
+  [')', '('],
+  [']', '['],
+  ['}', '{'],
+]);
 /** How far before a value a bracket can open that the value's last character closes. */
 const OPENER_DISTANCE_MAX = 200;
 
-/**
- * Reads the value that starts at `at`, possibly with a quote or a scheme such as `Bearer`.
- * `delimiter` is the character before the value's name.
- */
-export function valueAt(text: string, at: number, delimiter = ''): WrittenValue | undefined {
-  const [opening = '', quote] = matchAt(text, at, OPENING) ?? [];
-  const start = at + opening.length;
-  const [word] = matchAt(text, start, WORD) ?? [];
-  if (word === undefined || word.length >= LENGTH_MAX) return undefined;
-  const length =
-    quote === undefined
-      ? bareLength(word, delimiter, textBefore(text, start, OPENER_DISTANCE_MAX))
-      : quotedLength(text.slice(start, start + word.length + 2 * quote.length + 2), quote);
-  if (length === undefined || length > word.length) return undefined;
-  const value = unescaped(word.slice(0, length));
-  return { start, end: start + length, value, isQuoted: quote !== undefined };
-}
+/** Reads the values of one text, from its start to its end. */
+export class ValueReader {
+  private readLength = 0;
 
-/** A quote with more backslashes than the opening one is part of the value. */
-function quotedLength(written: string, quote: string): number | undefined {
-  QUOTES.lastIndex = 0;
-  for (let match = QUOTES.exec(written); match !== null; match = QUOTES.exec(written)) {
-    if (match[0] === quote) return match.index;
+  constructor(readonly text: string) {}
+
+  /**
+   * Reads the value that starts at `at`, possibly with a quote or a scheme such as `Bearer`.
+   * `delimiter` is the character before the value's name.
+   */
+  read(at: number, delimiter = ''): WrittenValue | undefined {
+    if (this.readLength > READS_PER_CHARACTER_MAX * (at + LENGTH_MAX)) return undefined;
+    const [opening = '', quote] = matchAt(this.text, at, OPENING) ?? [];
+    const start = at + opening.length;
+    const end = quote === undefined ? this.bareEnd(start, delimiter) : this.quotedEnd(start, quote);
+    if (end === undefined || end - start >= LENGTH_MAX) return undefined;
+    const value = unescaped(this.text.slice(start, end));
+    return { start, end, value, isQuoted: quote !== undefined };
   }
-  return undefined;
-}
 
-function bareLength(word: string, delimiter: string, before: string): number {
-  let value = word;
-  for (const end of [NEXT_PART, NEXT_KEY, ...(LIST_ENDS[delimiter] ?? [])]) {
-    const index = value.search(end);
-    if (index >= 0) value = value.slice(0, index);
+  /** Another quote, or one with more backslashes than the opening quote, is part of the value. */
+  private quotedEnd(start: number, quote: string): number | undefined {
+    let at = start;
+    while (at - start < LENGTH_MAX) {
+      const end = this.skip(at, UNTIL_QUOTE);
+      if (this.text.startsWith(quote, end)) return end;
+      at = this.skip(end, ONE_QUOTE);
+      if (at === end) break;
+    }
+    return undefined;
   }
-  const line = before.slice(before.lastIndexOf('\n') + 1);
-  let length = value.length;
-  while (isPunctuation(value, length - 1, line)) length -= 1;
-  return length;
-}
 
-/** Where a name follows one of these characters, the same character ends the value. */
-const LIST_ENDS: Readonly<Record<string, readonly RegExp[]>> = {
-  '?': [/[&)]/],
-  '&': [/[&)]/],
-  ';': [/;/],
-  ',': [/,/],
-};
+  private bareEnd(start: number, delimiter: string): number | undefined {
+    let end = this.skip(start, LISTED_VALUES.get(delimiter) ?? BARE_VALUE);
+    if (end - start >= LENGTH_MAX) return undefined;
+    while (end > start && this.isPunctuation(end - 1, start)) end -= 1;
+    return end;
+  }
 
-/** Whether the last character of a word belongs to the sentence or the list around the value. */
-function isPunctuation(word: string, at: number, line: string): boolean {
-  const character = word.charAt(at);
-  const opener = CLOSERS[character];
-  if (opener !== undefined) return line.lastIndexOf(opener) > line.lastIndexOf(character);
-  if (character === '.') return word[at - 1] !== '.';
-  return character === ',' || character === ';';
+  /** Whether the character at `at` belongs to the sentence or the list around a value. */
+  private isPunctuation(at: number, valueStart: number): boolean {
+    const character = this.text.charAt(at);
+    if (character === '.') return this.text[at - 1] !== '.';
+    const opener = OPENERS.get(character);
+    if (opener === undefined) return character === ',' || character === ';';
+    const before = textBefore(this.text, valueStart, OPENER_DISTANCE_MAX);
+    const openerAt = before.lastIndexOf(opener);
+    return openerAt > before.lastIndexOf(character) && openerAt > before.lastIndexOf('\n');
+  }
+
+  private skip(at: number, pattern: RegExp): number {
+    const end = endOfMatch(this.text, at, pattern) ?? at;
+    this.readLength += end - at;
+    return end;
+  }
 }
