@@ -6,7 +6,7 @@ import { isEnvironmentVariable } from './environment-variables.js';
 import { changesClassOften, wordShareOf } from './randomness.js';
 import { classOf, isCompoundName, NAME_SIGN, nameBefore } from './secret-names.js';
 import { isExpression, type Origin, originOf } from './secret-values.js';
-import { NAMED_SHAPES, QUOTE, SCHEME } from './shapes.js';
+import { NAMED_SHAPES, NO_SHAPE, QUOTE, SCHEME } from './shapes.js';
 import { ValueReader, type WrittenValue } from './written-values.js';
 
 /** A name, and what stands around it. */
@@ -24,8 +24,8 @@ interface EvaluatedValue {
 }
 
 const OPENING = `(?:${QUOTE})?(?:${SCHEME})?`;
-const SIGN = new RegExp(NAME_SIGN, 'gi');
-const NAME_REST = /[\w.-]{0,32}(?![\w.-])/y;
+/** Matches to the end of a name. */
+const SIGN = new RegExp(`(?:${NAME_SIGN})[\\w.-]{0,32}(?![\\w.-]|${NO_SHAPE})`, 'gi');
 const SHAPE = new RegExp(`(?:${NAMED_SHAPES.join('|')})(?=${OPENING}[^ \\t\\r\\n]{8})`, 'iy');
 /** A quick test that most words and names of programs fail, and nearly all secrets pass. */
 const UNLIKE_A_WORD =
@@ -52,9 +52,7 @@ export function namedSecretsIn(text: string): LocatedCredential[] {
   const values = new ValueReader(text);
   SIGN.lastIndex = 0;
   while (SIGN.test(text)) {
-    const nameEnd = endOfMatch(text, SIGN.lastIndex, NAME_REST);
-    if (nameEnd === undefined) continue;
-    SIGN.lastIndex = nameEnd;
+    const nameEnd = SIGN.lastIndex;
     const secret = secretAt(values, nameEnd, endOfMatch(text, nameEnd, SHAPE));
     if (secret === undefined) continue;
     const changed = secretAt(values, nameEnd, endOfMatch(text, secret.end, CHANGE));

@@ -45,6 +45,7 @@ const PROGRAM_DATA = anyOf([
   /^[a-z\d]{1,7}(?:[-_./:][a-z\d]{1,7})+$|^[A-Z\d]{1,12}(?:_[A-Z\d]{1,12})+$/,
   // Formats, regular expressions, markup and escaped bytes.
   /[#%]\{\w+\}|%\(\w+\)s|^\{.*\}$|^\[.*\]$|\(\?(?::|P?<\w+>)|\[(?:\^|a-z|A-Z|0-9)|<\/|\\[dswx]/,
+  /^\/?\^[[(]|a-zA-Z|A-Za-z/,
   // Numbers, times, versions, files, mail addresses and digests.
   /0x[\da-fA-F]{1,16}U?L{0,2}\)*$|^\d{4}-\d\d-\d\d|^(?:[v^~]|\d:)?\d+\.\d+[.+-]/,
   /\.[a-z]{2,4}$|^(?:sha\d+|md5)[-:]|:\/\//,
@@ -55,7 +56,8 @@ const PROGRAM_DATA = anyOf([
 ]);
 
 /** Calls, operators and lists. */
-const CODE = /^\/\^|\(\)|\)[,;.{]|\][,;.]|[,;]\w+[:=]|=>|[!=]==|&&|\|\|/;
+const CODE = /\(\)|\)[,;.{]|\][,;.]|[,;]\w+[:=]|_\w+,\w+$|=>|[!=]==|&&|\|\|/;
+const RARE_IN_CODE = /[#%@~]|\w\^/;
 const CALLEE = /^[!&*(]*([\w.$]+)[([<]/;
 
 const RANDOM_LENGTH_MIN = 12;
@@ -77,6 +79,7 @@ const NAME_LENGTH_MAX = 40;
 /** Generated text changes between digits, capitals and small letters at least this often. */
 const CHARACTERS_PER_CHANGE_MAX = 8;
 const CHANGES_MIN = 3;
+const SYMBOLS_MIN = 3;
 
 const CHOSEN_LENGTH_MAX = 64;
 const CHOSEN_PLACEHOLDER = new RegExp(
@@ -111,6 +114,7 @@ export function isPlainlyRandom(value: string): boolean {
 
 /** Whether a value without quotes is an expression of a program. */
 export function isExpression(value: string): boolean {
+  if (RARE_IN_CODE.test(value)) return false;
   const [, callee] = CALLEE.exec(value) ?? [];
   return CODE.test(value) || (callee !== undefined && wordShareOf(callee) > NAME_WORD_SHARE_MIN);
 }
@@ -134,7 +138,15 @@ function isGenerated(value: string): boolean {
   if (value.length < RANDOM_LENGTH_MIN && !/\d/.test(value)) return false;
   const isAlphanumeric = /^[A-Za-z\d]+$/.test(value);
   if (isAlphanumeric && value.length >= LETTERS_LENGTH_MIN) return changesClassOften(value, 2);
+  if (value.length >= RANDOM_LENGTH_MIN && hasManySymbols(value))
+    return changesClassOften(value, 1);
   return changesClassOften(value, Math.max(CHANGES_MIN, value.length / CHARACTERS_PER_CHANGE_MAX));
+}
+
+/** A password manager mixes symbols with both letter cases. Symbols leave few changes of class. */
+function hasManySymbols(value: string): boolean {
+  const symbols = new Set(value.match(/[!#$%&*+=?@^~]/g));
+  return symbols.size >= SYMBOLS_MIN && /[a-z]/.test(value) && /[A-Z]/.test(value);
 }
 
 function isChosen(value: string): boolean {

@@ -54,6 +54,13 @@ export const NAMED_SHAPES: readonly string[] = [
   `${SPACE}{1,64}(?:${BORDER}${GAP}|is )?(?!-)`,
 ];
 
+/** What follows most names in programs and prose. Ruling it out is faster than trying each shape. */
+export const NO_SHAPE = [
+  String.raw`[);/]|, (?!value|type)|\((?![bru@]?${QUOTE})`,
+  String.raw` (?!is |or |value|type|default|string)[a-z]{1,7}[\s,.;:(]`,
+  String.raw`(?:: | = )[a-z]{1,7}[,;.)]\s`,
+].join('|');
+
 /** What can precede a value in an `Authorization` header. */
 export const SCHEME = '(?:Bearer|Basic|Token|ApiKey|Api-Key|Key|Bot|SSWS|Splunk) ';
 

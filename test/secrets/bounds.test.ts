@@ -54,6 +54,6 @@ t.test('of the formats that match at one place, the longest applies', async (t) 
 });
 
 t.test('a text with very many secrets yields them all', async (t) => {
-  const text = `pw=7${randomText('many', 15)}\n`.repeat(150_000);
+  const text = `pw=7${randomText('many', 31)}\n`.repeat(150_000);
   t.equal(locateCredentials(text).length, 150_000);
 });
