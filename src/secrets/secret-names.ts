@@ -47,9 +47,9 @@ const PUBLIC = new RegExp(
 );
 /** Tokens that only continue a request, or connect two programs on one machine. */
 const TRANSIENT = new RegExp(
-  '(?:^|_)(?:activation|cancellation|change|client_request|continuation|continue|csrf|cursor|' +
-    'idempotency|ipc_auth|lock|messaging|next|page|pagination|paging|resume|skip|starting|sync|' +
-    'xsrf)_?(?:[a-z]+_?)?token',
+  '(?:^|_)(?:activation|authenticity|cancellation|change|client_request|continuation|continue|' +
+    'csrf|cursor|idempotency|ipc_auth|lock|messaging|next|page|pagination|paging|resume|skip|' +
+    'starting|sync|xsrf)_?(?:[a-z]+_?)?token',
 );
 
 /** Leaves room for the rest of a finding's kind, which has at most 64 characters. */

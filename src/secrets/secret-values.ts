@@ -48,7 +48,7 @@ const PROGRAM_DATA = anyOf([
   /^\/?\^[[(]|a-zA-Z|A-Za-z/,
   // Numbers, times, versions, files, mail addresses and digests.
   /0x[\da-fA-F]{1,16}U?L{0,2}\)*$|^\d{4}-\d\d-\d\d|^(?:[v^~]|\d:)?\d+\.\d+[.+-]/,
-  /\.[a-z]{2,4}$|^(?:sha\d+|md5)[-:]|:\/\//,
+  /\.[a-z]{2,4}$|^(?:sha\d+|md5)[-:$]|^(?:argon2|bcrypt|pbkdf2|scrypt)\w*[$:]|:\/\//,
   // Repetitions of a few characters.
   /^(.{1,4})\1{3}/,
   // Public keys, certificates, and masks of the audit log.

@@ -54,7 +54,7 @@ export const NAMED_SHAPES: readonly string[] = [
   `${SPACE}{1,64}(?:${BORDER}${GAP}|is )?(?!-)`,
 ];
 
-/** What follows most names in programs and prose. Ruling it out is faster than trying each shape. */
+/** What follows most names in code and prose. Ruling it out is faster than trying each shape. */
 export const NO_SHAPE = [
   String.raw`[);/]|, (?!value|type)|\((?![bru@]?${QUOTE})`,
   String.raw` (?!is |or |value|type|default|string)[a-z]{1,7}[\s,.;:(]`,

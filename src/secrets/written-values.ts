@@ -35,7 +35,8 @@ const NEXT_PART = [
   // A command, or the end of an element.
   String.raw`&&|</|\]\]>`,
   // A further parameter.
-  String.raw`[&;,](?:amp;)?(?:[a-z](?:\w{0,32}|[a-z.]{1,32}\.\w{1,32})|[A-Z][A-Za-z_]{2,32})=(?![\s"'])`,
+  String.raw`[&;,](?:amp;)?(?:[a-z]\w{0,32}|[a-z.]{2,32}\.\w{1,32})=(?![\s"'])`,
+  String.raw`[&;,][A-Z][A-Za-z_]{2,32}=(?![\s"'])`,
   // A key of a connection string that has a space, as `User ID` has.
   ';[A-Z][A-Za-z]{1,16} [A-Za-z ]{2,32}=',
 ].join('|');
