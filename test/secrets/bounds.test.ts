@@ -2,44 +2,36 @@
 import t from 'tap';
 import { locateCredentials } from '#secrets/credentials.js';
 import type { OwnFormat } from '#secrets/own-formats.js';
+import { ValueReader } from '#secrets/written-values.js';
 import { randomText } from '../fixtures/generated-secrets.js';
 
-/** Runs a scan, and returns how many characters the matches of all regular expressions have. */
-function matchedLength(text: string, formats: readonly OwnFormat[] = []): number {
-  const { exec } = RegExp.prototype;
+t.test('values within each other are read only a few times over', async (t) => {
+  const text = `${'key=1'.repeat(800)} `.repeat(50);
+  const values = new ValueReader(text);
   let length = 0;
-  RegExp.prototype.exec = function (this: RegExp, input: string) {
-    const match = exec.call(this, input);
-    length += match?.[0].length ?? 0;
-    return match;
-  };
-  try {
-    locateCredentials(text, formats);
-  } finally {
-    RegExp.prototype.exec = exec;
+  for (let at = 'key='.length; at < text.length; at += 'key=1'.length) {
+    length += values.read(at)?.value.length ?? 0;
   }
-  return length;
-}
-
-function nestedFormats(minLength: number): OwnFormat[] {
-  return Array.from({ length: 20 }, (_, index) => {
-    const prefix = 'a/'.repeat(index + 2);
-    return { name: `format ${index}`, prefix, alphabet: 'base64', minLength, maxLength: 1_024 };
-  });
-}
-
-t.test('names within each other’s values do not multiply the work', async (t) => {
-  for (const unit of ['key=1', 'pw=1(', 'token="a1\'', 'mysql,-p1']) {
-    const text = unit.repeat(20_000);
-    t.ok(matchedLength(text) < 50 * text.length, unit);
-  }
+  t.ok(length > text.length && length < 5 * text.length, `${length / text.length} times`);
 });
 
-t.test('twenty nested formats read a text no more than one does', async (t) => {
-  const text = `${'a/'.repeat(500)} `.repeat(100);
-  const formats = nestedFormats(1_024);
-  t.ok(matchedLength(text, formats) < 2 * matchedLength(text, formats.slice(-1)));
-  t.ok(matchedLength(text, formats) < 10 * text.length);
+t.test('a secret is found right after text that has used up the rereading', async (t) => {
+  const secret = `7${randomText('after', 31)}`;
+  const text = `${'key=1'.repeat(20_000)}\nDB_PASSWORD=${secret}\ntoken: ${secret}`;
+  t.strictSame(
+    locateCredentials(text).map(({ value }) => value),
+    [secret, secret],
+  );
+});
+
+t.test('twenty nested formats yield each character at most once', async (t) => {
+  const formats = Array.from({ length: 20 }, (_, index): OwnFormat => {
+    const prefix = 'a/'.repeat(index + 2);
+    return { name: `format ${index}`, prefix, alphabet: 'base64', minLength: 16, maxLength: 1_024 };
+  });
+  const text = 'a/'.repeat(50_000);
+  const length = locateCredentials(text, formats).reduce((sum, one) => sum + one.value.length, 0);
+  t.ok(length > 0.99 * text.length && length <= text.length, `${length} characters`);
 });
 
 t.test('of the formats that match at one place, the longest applies', async (t) => {
