@@ -32,6 +32,7 @@ import { digestOf } from '#identity/secrets.js';
 import { replaceContent } from '#runtime/files/draft.js';
 import { parseJson } from '#runtime/json.js';
 import { delay } from '#runtime/time/clock.js';
+import type { OwnFormat } from '#secrets/own-formats.js';
 import { type DirectoryLock, lockDirectory } from '#storage/file/directory/directory-lock.js';
 import { attempt } from './attempt.js';
 import { SCRATCH } from './file-names.js';
@@ -80,6 +81,8 @@ const KEY = 'device-key.pem';
 const ALLOWS_OUTAGE = 'hook-allows-outage';
 /** Exists while the policy only observes tool calls. Hooks write it without the lock too. */
 const OBSERVES = 'hook-observes';
+/** The company's own formats of secrets. Hooks write it without the lock too. */
+const SECRET_FORMATS = 'hook-secret-formats.json';
 const FACTS = 'facts.d';
 /** The age at which a scratch file is removed. It is longer than any hook runs. */
 const SCRATCH_MS = 900_000;
@@ -217,6 +220,16 @@ export class StateDirectory {
     this.allowsDuringOutage = onOutage === 'allow';
     // The mode matters only for calls that an outage allows, so a full disk must not block a call.
     if (onOutage === 'allow') attempt(() => this.setMarker(OBSERVES, isObserving));
+  }
+
+  /** As of the server's last response to a hook. The next response repairs a damaged file. */
+  get secretFormats(): readonly OwnFormat[] {
+    const saved = parsed<unknown>(attempt(() => this.read(SECRET_FORMATS)) ?? '');
+    return Array.isArray(saved) ? saved : [];
+  }
+
+  set secretFormats(formats: readonly OwnFormat[]) {
+    attempt(() => this.write(SECRET_FORMATS, `${JSON.stringify(formats)}\n`));
   }
 
   /** The last model token of a coding agent, or the token of a job's hook. */

@@ -6,10 +6,12 @@
  * also adds a path's other spellings, such as the target of a link, since a policy may name either.
  * For a delete or an overwrite, it asks the workspace whether unsaved work would be lost.
  */
+
 import { posix } from 'node:path';
 import { type ActionList, PATH_LENGTH_MAX, UnusableCall } from './actions.js';
 import { DevicePaths } from './device-paths.js';
 import { type AccessFacts, type PathFacts, type Place, withoutDefaults } from './facts.js';
+import { type ChangedPath, FileChanges } from './file-changes.js';
 import { looksGenerated } from './generated.js';
 import { jobTemporary } from './job-paths.js';
 import { isRooted, usualSpelling } from './paths.js';
@@ -17,10 +19,12 @@ import { isWithin, pathFacts, type Roots } from './places.js';
 import { PluginWrites } from './plugin-writes.js';
 import { formsOf, type Text } from './text.js';
 import { requireTracked, requireTrackedValues } from './too-many.js';
+import { patchEditOf } from './tool-edits.js';
 import type { Loss, LossDetails, Workspace } from './workspace.js';
 
+export type { Change } from './file-changes.js';
 export type { Text } from './text.js';
-export type { Change, Loss, Repositories, Workspace } from './workspace.js';
+export type { Loss, Repositories, Workspace } from './workspace.js';
 
 export type Access = 'file:read' | 'file:write';
 
@@ -58,6 +62,8 @@ const PATCHED_FILE = /^[ \t]*\*\*\* ((?:Add|Update|Delete) File|Move to):(.*)$/g
 export class Files {
   /** The directories that the control flow can lead to. Deletes, Git and plugins rely on these. */
   current: Directories;
+  /** How the call changes the content of files. It adds no actions. */
+  readonly changes: FileChanges;
   /**
    * Every possible working directory. A `cd` adds entries and removes none, because it can fail or
    * be skipped.
@@ -78,6 +84,7 @@ export class Files {
     const { home, directory, projects = [directory], temporary } = workspace;
     this.paths = new DevicePaths(workspace);
     this.plugins = new PluginWrites(workspace);
+    this.changes = new FileChanges(workspace.newChangeList?.(), (text) => this.changedPaths(text));
     this.directories = byPath([{ value: this.paths.spelled(directory), computed: false }]);
     this.current = this.directories;
     const spellings = (paths: readonly (string | undefined)[]): string[] =>
@@ -280,6 +287,8 @@ export class Files {
       const text = { value: name.trim(), computed: false };
       const next = headers[position + 1];
       const afterNext = headers[position + 2];
+      const section = patch.slice(index, next?.index);
+      this.addPatchChange(kind, text, section, headers[position - 1]?.[2]);
       if (kind === 'Delete File') {
         // Models rewrite a file by deleting it and adding it again.
         const isReplaced = next?.[1] === 'Add File' && next[2] === name;
@@ -287,9 +296,33 @@ export class Files {
         this.addDelete(text, false, true, content);
       } else if (kind === 'Update File') this.add('file:write', text);
       else if (kind === 'Move to') this.addReplacement(text);
-      else this.addReplacement(text, addedText(patch.slice(index, next?.index)));
+      else this.addReplacement(text, addedText(section));
       return text.value;
     });
+  }
+
+  /** A `Move to` follows the header of the file that it moves, and precedes that file's edits. */
+  private addPatchChange(kind = '', file: Text, section: string, previousName = ''): void {
+    const { changes } = this;
+    if (kind === 'Move to') {
+      changes.copy({ value: previousName.trim(), computed: false }, file, { moves: true });
+    }
+    if (kind === 'Delete File') changes.delete(file, { isTree: false });
+    else if (kind === 'Add File') changes.replace(file, [{ text: addedText(section) }]);
+    else changes.edit(file, patchEditOf(section));
+  }
+
+  /** Returns the paths on this device that a text can name, with each value of its variables. */
+  private changedPaths(text: Text): ChangedPath[] {
+    const [written = text, ...filled] = formsOf(text);
+    const forms = filled.length > 0 ? filled : [written];
+    return forms
+      .flatMap((form) => (form.value === '' ? [] : this.resolved(form, this.current)))
+      .filter(({ value }) => !STREAM.test(value) && !this.paths.isForeign(value))
+      .map((path) => {
+        const place = this.placeOf({ ...path, value: this.paths.real(path.value) });
+        return { path: path.value, isTemporary: place === 'temporary' };
+      });
   }
 
   /** Returns the directories that are current after changing to each of `steps` in turn. */

@@ -7,11 +7,14 @@
  * The same call can change what a later command finds, so `GitCommands` notes stashes, merges and
  * branch switches. Everything else comes from `repositories`, which inspects the real repository.
  */
+
 import { ANY_BRANCH, type Facts } from './facts.js';
+import type { FileChanges } from './file-changes.js';
 import type { Change, Repositories, Text } from './files.js';
 
 /** Where a command runs. */
 export interface GitLocation {
+  readonly changes: Pick<FileChanges, 'discard'>;
   /** The possible directories after changing to each of `steps`. Undefined if they are unknown. */
   after(steps: readonly Text[]): readonly string[] | undefined;
   exists(path: Text): boolean;
@@ -32,6 +35,8 @@ interface GitCommand {
   /** With each letter of `-fd` as an option of its own, and without values. */
   readonly options: ReadonlySet<string>;
   readonly operands: readonly Text[];
+  /** The patterns of the files that `git clean` leaves alone. */
+  readonly excluded: readonly string[];
   /** The operands after `--`. Undefined without that marker. */
   readonly paths: readonly Text[] | undefined;
 }
@@ -173,7 +178,8 @@ export class GitCommands {
   }
 
   /**
-   * Whether the paths have changes of these kinds that no earlier stash saves. True if in doubt.
+   * Whether the paths have changes of these kinds that no earlier stash saves. True if in doubt. It
+   * also records that the command discards those changes.
    */
   private hasChanges(command: GitCommand, kinds: Change[], paths: readonly Text[]): boolean {
     if (command.steps && this.location.isTemporary(command.steps)) return false;
@@ -184,12 +190,16 @@ export class GitCommands {
     const isKnown = paths.every(({ value, computed }) => !computed && !value.startsWith('~'));
     const names = isKnown ? paths.map(({ value }) => value) : [];
     const stash = this.stash?.hasSucceeded() ? this.stash : undefined;
-    return directories.some((one) => {
+    const discards = directories.flatMap((directory) => {
       const unsaved = kinds.filter(
-        (kind) => one !== stash?.directory || !stash.kinds.includes(kind),
+        (kind) => directory !== stash?.directory || !stash.kinds.includes(kind),
       );
-      return unsaved.length > 0 && this.repositories.hasChanges(one, unsaved, names);
+      return unsaved.length > 0 ? { directory, kinds: unsaved, paths: names } : [];
     });
+    const hasFolders = command.options.has('-d');
+    const clean = command.name === 'clean' ? { hasFolders, except: command.excluded } : undefined;
+    for (const discard of discards) this.location.changes.discard({ ...discard, clean });
+    return discards.some((one) => this.repositories.hasChanges(one.directory, one.kinds, names));
   }
 
   private losesCommits(
@@ -257,15 +267,20 @@ function parsed(args: readonly Text[]): GitCommand {
   const operands: Text[] = [];
   let isValue = false;
   const rest = args.slice(at + 1);
+  const excluded = rest.flatMap(({ value }, index) => {
+    if (/^(?:-[a-zA-Z]*e|--exclude)$/.test(rest[index - 1]?.value ?? '')) return value;
+    return /^(?:--exclude=|-e)(.+)/s.exec(value)?.[1] ?? [];
+  });
+  const command = { name, steps, options, operands, excluded };
   for (const [index, arg] of rest.entries()) {
     const { value } = arg;
-    if (value === '--') return { name, steps, options, operands, paths: rest.slice(index + 1) };
+    if (value === '--') return { ...command, paths: rest.slice(index + 1) };
     if (value.startsWith('--')) options.add(value.replace(/=.*/s, ''));
     else if (value.startsWith('-')) for (const letter of value.slice(1)) options.add(`-${letter}`);
     else if (!isValue) operands.push(arg);
-    isValue = valued?.includes(value) ?? false;
+    isValue = valued?.includes(value.replace(/^-[dfqxX]+e$/, '-e')) ?? false;
   }
-  return { name, steps, options, operands, paths: undefined };
+  return { ...command, paths: undefined };
 }
 
 function textOf(words: readonly Text[]): string {

@@ -3,6 +3,7 @@
  * and files apply to them too. The tool's name must show what it does. An argument's name alone
  * proves nothing, because `path` and `command` also belong to URLs, repositories and databases.
  */
+
 import type { JsonObject } from '#audit/format/canonical-json.js';
 import { UNKNOWN_PROGRAM } from '../shell/programs.js';
 import { shellCall } from '../shell/shell.js';
@@ -10,6 +11,7 @@ import { wordSet } from '../targets/options.js';
 import { wordsIn } from '../targets/scripts.js';
 import { ActionList, type LocalAction } from './actions.js';
 import { Files, type Text, type Workspace } from './files.js';
+import { editOf } from './tool-edits.js';
 
 /** Names are compared as lowercase words, so `filePath` is `file path`. */
 const COMMAND_KEY = /^(?:(?:shell |cli )?command(?: line)?|cmd)$/;
@@ -51,7 +53,9 @@ export function mcpActions(id: string, input: JsonObject, workspace: Workspace):
       : [];
   }
   // An upload names its destination, and still takes its file from this device.
-  return isElsewhere && operation !== 'publish' ? [] : fileActions(operation, input, workspace);
+  return isElsewhere && operation !== 'publish'
+    ? []
+    : fileActions(name, operation, input, workspace);
 }
 
 function commandActions(input: JsonObject, isShell: boolean, workspace: Workspace): LocalAction[] {
@@ -67,7 +71,12 @@ function commandActions(input: JsonObject, isShell: boolean, workspace: Workspac
   return actions.filter(({ resource }) => isShell || resource !== UNKNOWN_PROGRAM);
 }
 
-function fileActions(operation: Operation, input: JsonObject, workspace: Workspace): LocalAction[] {
+function fileActions(
+  name: string,
+  operation: Operation,
+  input: JsonObject,
+  workspace: Workspace,
+): LocalAction[] {
   const actions = new ActionList();
   const files = new Files(workspace, actions);
   const pathsAt = (key: RegExp): Text[] =>
@@ -76,7 +85,7 @@ function fileActions(operation: Operation, input: JsonObject, workspace: Workspa
       .map((value) => ({ value, computed: false }))
       .filter((path) => files.canBePath(path));
   const [content] = textsAt(input, operation === 'write' ? /^(?:content|text)$/ : /^content$/);
-  const appends = input['mode'] === 'append';
+  const appends = input['mode'] === 'append' || name.startsWith('append');
   for (const path of pathsAt(PATH_KEY)) {
     if (operation === 'read' || operation === 'publish') {
       // With its content in the call, an upload's path is only a name.
@@ -85,14 +94,20 @@ function fileActions(operation: Operation, input: JsonObject, workspace: Workspa
     } else if (operation === 'delete') files.addDelete(path, input['recursive'] === true);
     else if (operation === 'write' && !appends) files.addReplacement(path, content);
     else files.add('file:write', path);
+    if (appends || input['dryRun'] === true) continue;
+    if (operation === 'delete') files.changes.delete(path, { isTree: true });
+    else if (operation === 'write') files.changes.replace(path, [{ text: content ?? '' }]);
+    else if (operation === 'edit') files.changes.edit(path, editOf(input));
   }
   if (operation === 'move' || operation === 'copy') {
+    const destinations = pathsAt(/^destination(?: path)?$/);
     for (const path of pathsAt(/^source(?: path)?$/)) {
+      for (const to of destinations) files.changes.copy(path, to, { moves: operation === 'move' });
       files.add('file:read', path);
       files.addSources([path]);
       if (operation === 'move') files.add('file:write', path);
     }
-    for (const path of pathsAt(/^destination(?: path)?$/)) files.addReplacement(path);
+    for (const path of destinations) files.addReplacement(path);
   }
   return actions.all;
 }

@@ -16,9 +16,10 @@ import { HOOK_PARTS } from '../registry/hook.js';
 import { shellCall } from '../shell/shell.js';
 import { ActionList, type LocalCall, summaryOf, UnusableCall } from './actions.js';
 import type { AccessFacts } from './facts.js';
-import { type Access, Files, type Workspace } from './files.js';
+import { type Access, Files, type Text, type Workspace } from './files.js';
 import { mcpActions } from './mcp-tools.js';
 import { isRooted } from './paths.js';
+import { editOf } from './tool-edits.js';
 
 /** The name of each agent's settings directory, in a home directory or a project. */
 export const SETTINGS_DIRECTORIES: readonly string[] = Object.values(HOOK_PARTS).flatMap(
@@ -110,9 +111,8 @@ function fileCall(
   input: JsonObject,
   workspace: Workspace,
 ): LocalCall {
-  const whole = CONTENT_KEYS.map((key) => input[key]).find((one) => typeof one === 'string');
   const facts = { printed: action === 'file:read' };
-  const actions = accessOf(action, [path], workspace, facts, whole);
+  const actions = accessOf(action, [path], workspace, facts, input);
   if (action === 'file:read') return { actions, arguments: { path } };
   const { content } = input;
   const change = typeof content === 'string' ? content : JSON.stringify(sorted(input));
@@ -148,17 +148,29 @@ function accessOf(
   paths: readonly string[],
   workspace: Workspace,
   facts: Partial<AccessFacts>,
-  content?: string,
+  input: JsonObject = {},
 ): LocalCall['actions'] {
   const actions = new ActionList();
   const files = new Files(workspace, actions);
   for (const text of paths.map((value) => ({ value, computed: false }))) {
-    if (action === 'file:write' && content !== undefined) files.addReplacement(text, content);
+    if (action === 'file:write') addWrite(files, text, input);
     else files.add(action, text, facts);
   }
   const { all } = actions;
   // `Files` skips devices such as /dev/null, but every call needs at least one action.
   return all.length > 0 ? all : [{ action, resource: '/dev/null', inside: false, computed: false }];
+}
+
+/** Adds a file tool's write, whose `input` has either the whole new content or an edit. */
+function addWrite(files: Files, file: Text, input: JsonObject): void {
+  const content = CONTENT_KEYS.map((key) => input[key]).find((one) => typeof one === 'string');
+  if (content === undefined) {
+    files.add('file:write', file);
+    files.changes.edit(file, editOf(input));
+  } else {
+    files.addReplacement(file, content);
+    files.changes.replace(file, [{ text: content }]);
+  }
 }
 
 function patchCall(text: string, workspace: Workspace): LocalCall {

@@ -3,8 +3,7 @@
  * real disk and Git. Where there is no device to inspect, the optional members have defaults.
  */
 
-/** The kinds of uncommitted work. `modified` excludes what is staged, and `tracked` includes it. */
-export type Change = 'modified' | 'tracked' | 'untracked' | 'ignored';
+import type { Change, FileChange } from './file-changes.js';
 
 export interface Repositories {
   /** Whether these paths, or any if there are none, have such changes. True if in doubt. */
@@ -80,6 +79,8 @@ export interface Workspace {
   readonly onWrite?: (path: string, isWhole: boolean, content?: string) => void;
   /** Called for each file whose whole content the call would replace. */
   readonly onReplace?: (path: string) => void;
+  /** Returns the list that gets the changes of one reading of the call. Default: none is kept. */
+  readonly newChangeList?: () => FileChange[];
   /** Called if the call may rewrite any file of the repository, as a formatter does. */
   readonly onRewrite?: (directory: string) => void;
   /**

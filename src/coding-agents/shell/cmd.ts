@@ -107,6 +107,7 @@ class Reader {
         if (operator === '<') files.add('file:read', path, { printed: pipe.isPrinted });
         else if (operator.endsWith('>>')) files.add('file:write', path);
         else files.addOverwrite(path);
+        if (operator !== '<') files.changes.redirect(path, [], operator.endsWith('>>'));
       }
     }
   }

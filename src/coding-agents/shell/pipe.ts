@@ -2,7 +2,9 @@
  * Tracks where the current command's input comes from, and whether its output reaches the model.
  * Each `in…` method sets that state while a part of the script is visited, and then restores it.
  */
+
 import type { Command, CommandNode, Pipeline, Redirected } from 'unbash';
+import type { Content, ContentPart } from '../hooks/file-changes.js';
 import type { Text } from '../hooks/files.js';
 import { foundPaths } from './files.js';
 import { isRedirected, passesOn, selectsNoSecrets, showsArguments } from './output.js';
@@ -16,6 +18,10 @@ export class Pipe {
   mayShowSecrets = true;
   /** The source of the pipeline's earlier commands. */
   upstream = '';
+  /** What is known to be in the current command's standard input. */
+  input: Content = [];
+  /** What is known to have been written to the current standard output. */
+  output: ContentPart[] = [];
   private first: CommandNode | undefined;
   /** The number of words around the command, as in `cat $(ls)`. Their command may open a name. */
   private wordDepth = 0;
@@ -27,7 +33,7 @@ export class Pipe {
 
   inWord(visitParts: () => void): void {
     this.wordDepth += 1;
-    visitParts();
+    this.outputOf(visitParts);
     this.wordDepth -= 1;
   }
 
@@ -37,9 +43,11 @@ export class Pipe {
   inCommand(node: Command, run: () => void, visitParts: () => void): void {
     const outer = this.isPrinted;
     this.isPrinted &&= !isRedirected(node);
-    run();
-    this.isPrinted &&= showsArguments(node);
-    visitParts();
+    this.writingTo(node, () => {
+      run();
+      this.isPrinted &&= showsArguments(node);
+      visitParts();
+    });
     this.isPrinted = outer;
   }
 
@@ -47,12 +55,12 @@ export class Pipe {
     const outer = this.isPrinted;
     // A loop that reads a file's lines rarely prints them.
     this.isPrinted &&= !isRedirected(node) && node.command.type !== 'While';
-    visitParts();
+    this.writingTo(node, visitParts);
     this.isPrinted = outer;
   }
 
   inPipeline({ commands }: Pipeline, source: string, visit: (node: CommandNode) => void): void {
-    const { isPrinted, mayShowSecrets, upstream, first } = this;
+    const { isPrinted, mayShowSecrets, upstream, first, input } = this;
     const lastSink = commands.findLastIndex((command) => !passesOn(command));
     const lastSelection = commands.findLastIndex(selectsNoSecrets);
     for (const [at, command] of commands.entries()) {
@@ -60,15 +68,37 @@ export class Pipe {
       this.mayShowSecrets = at >= lastSelection;
       this.first = at === 0 ? first : commands[0];
       this.upstream = at === 0 ? upstream : source.slice(commands[0]?.pos, command.pos);
-      visit(command);
+      if (at === commands.length - 1) visit(command);
+      else this.input = this.outputOf(() => visit(command));
     }
-    Object.assign(this, { isPrinted, mayShowSecrets, upstream, first });
+    Object.assign(this, { isPrinted, mayShowSecrets, upstream, first, input });
+  }
+
+  /** A command that is redirected to a file has an output of its own. */
+  private writingTo(node: CommandNode, visit: () => void): void {
+    if (isRedirected(node)) this.outputOf(visit);
+    else visit();
+  }
+
+  private outputOf(visit: () => void): Content {
+    const outer = this.output;
+    const output: ContentPart[] = [];
+    this.output = output;
+    visit();
+    this.output = outer;
+    return output;
   }
 
   /** The paths that `xargs` reads. */
   paths(scope: Scope): Text {
+    const args = this.findArguments(scope);
+    return unknown('{}', args === undefined ? ['{}'] : foundPaths(args));
+  }
+
+  /** The arguments of the pipeline's first command, if that is `find`. */
+  findArguments(scope: Scope): Text[] | undefined {
     const { first } = this;
-    if (first?.type !== 'Command' || first.name?.value !== 'find') return unknown('{}', ['{}']);
-    return unknown('{}', foundPaths(first.args.flatMap((word) => valuesOf(word, scope))));
+    if (first?.type !== 'Command' || first.name?.value !== 'find') return undefined;
+    return first.args.flatMap((word) => valuesOf(word, scope));
   }
 }

@@ -21,10 +21,13 @@ import {
 import { ActionList, SUMMARY_DIGEST, summaryOf, tooDeep } from '../hooks/actions.js';
 import { commandFacts } from '../hooks/command-facts.js';
 import { type Facts, withoutDefaults } from '../hooks/facts.js';
+import type { Content } from '../hooks/file-changes.js';
 import type { Text } from '../hooks/files.js';
 import { subcommandGroups, subcommandsOf } from '../hooks/subcommands.js';
 import { requireTracked } from '../hooks/too-many.js';
 import { insideWrapper } from '../targets/environment.js';
+import { addChangesOf, addFoundDeletes } from './changes/commands.js';
+import { missingFileBranchOf } from './changes/missing-file.js';
 import { readCmd } from './cmd.js';
 import { addFilesOf, addIfPath, deletionOf } from './files.js';
 import type { Inner, Language } from './inner.js';
@@ -130,12 +133,16 @@ export class Script {
       this.nested({ value: node.source, computed: false }, { depth: this.depth });
       return;
     }
-    const { flow, pipe } = this.state;
+    const { files, flow, pipe } = this.state;
     if (node.type === 'Script' && 'errors' in node && node.errors?.length) this.unknown();
     else if (node.type === 'Redirect') this.redirect(node);
     else if (node.type === 'HereDoc') this.hide(node);
     else if (node.type === 'For') for (const word of node.wordlist ?? []) this.mayBeRead(word);
-    const visit = (child: SyntaxNode): void => this.visitChild(child);
+    const skipped = this.skippedBranchOf(node);
+    const visit = (child: SyntaxNode): void => {
+      if (child === skipped) files.changes.skipping(() => this.visitChild(child));
+      else this.visitChild(child);
+    };
     const visitAll = (): void => void forEachChild(node, visit);
     if (node.type === 'Command') pipe.inCommand(node, () => this.command(node), visitAll);
     else if (node.type === 'Word') pipe.inWord(visitAll);
@@ -143,6 +150,13 @@ export class Script {
     else if (node.type === 'Pipeline' && node.commands.length > 1) {
       pipe.inPipeline(node, this.source, (child) => flow.isolated(() => visit(child)));
     } else flow.follow(node, this.source, visit, visitAll);
+  }
+
+  /** Returns the child that runs only if a file is missing, provided that this file exists. */
+  private skippedBranchOf(node: SyntaxNode): SyntaxNode | undefined {
+    const { files } = this.state;
+    const found = files.changes.isRecording ? missingFileBranchOf(node, this.source) : undefined;
+    return found && files.exists(known(found.path)) ? found.branch : undefined;
   }
 
   private visitChild(node: SyntaxNode): void {
@@ -334,6 +348,12 @@ export class Script {
     addInstallsOf(program, args, files);
     const deletion = isOpen ? deletionOf(program, args) : undefined;
     if (deletion !== undefined) files.addDelete(pipe.paths(flow), deletion === 'tree');
+    if (files.changes.isRecording) {
+      const input = this.inputContentOf(outer);
+      pipe.output.push(...addChangesOf(program, args, files.changes, input));
+      const search = deletion && pipe.findArguments(flow);
+      if (search !== undefined) addFoundDeletes(search, files.changes);
+    }
     if (program === 'cd' || program === 'pushd') {
       const operand = args.find(({ value }) => !/^-./.test(value)) ?? known(flow.workspace.home);
       if (operand.value === '-') files.goBack();
@@ -392,6 +412,21 @@ export class Script {
     });
   }
 
+  /** Returns what is known to be in a command's standard input. */
+  private inputContentOf(outer: Outer): Content {
+    const { files, flow, pipe } = this.state;
+    const read = outer.redirects.flatMap((one) =>
+      one.type === 'Redirect' && one.operator === '<' && one.target
+        ? valuesOf(one.target, flow)
+        : [],
+    );
+    return [
+      ...pipe.input,
+      ...read.flatMap((file) => files.changes.contentOf(file)),
+      ...this.inputsOf(outer).map(({ value }) => ({ text: value })),
+    ];
+  }
+
   /** Reads a nested script, and returns its summarized source. */
   private nested(
     { value, computed }: Text,
@@ -413,15 +448,18 @@ export class Script {
   }
 
   /** Adds the file reads and writes of a redirection. */
-  private redirect({ operator, target }: Redirect): void {
+  private redirect({ operator, target, descriptor }: Redirect): void {
+    const { files, pipe } = this.state;
+    const isOutput = descriptor?.type !== 'FileDescriptor' || descriptor.value === 1;
     for (const path of target ? this.valuesOf(target) : []) {
       this.state.flow.work.spendOnWords(guessesOf(path));
       const isDescriptor = operator.endsWith('&') && /^\d*-?$/.test(path.value);
       if (isDescriptor || path.value === ELIDED || /^[<>]\(/.test(path.value)) continue;
-      if (/^&?>[|&]?$/.test(operator)) this.state.files.addOverwrite(path);
-      else if (operator.includes('>')) this.state.files.add('file:write', path);
-      const printed = this.state.pipe.isPrinted;
-      if (operator.includes('<')) this.state.files.add('file:read', path, { printed });
+      const overwrites = /^&?>[|&]?$/.test(operator);
+      if (overwrites) files.addOverwrite(path);
+      else if (operator.includes('>')) files.add('file:write', path);
+      if (operator.includes('<')) files.add('file:read', path, { printed: pipe.isPrinted });
+      else files.changes.redirect(path, isOutput ? [...pipe.output] : [], !overwrites);
     }
   }
 

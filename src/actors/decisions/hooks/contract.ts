@@ -35,7 +35,7 @@ export type HookSession = DeviceSession | JobSession;
 export interface SecretRisk {
   readonly kind: 'rewrite' | 'deletion' | 'openShell';
   readonly request: CanonicalRequest;
-  /** The request to show the file to the model. Absent for an open shell. */
+  /** The request to show the file to the model. Set if only the file's name suggests a secret. */
   readonly read?: CanonicalRequest;
 }
 

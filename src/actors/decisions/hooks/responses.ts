@@ -14,6 +14,8 @@ export type HookResult = Partial<ResponseOf<'POST /api/v1/hooks/calls'>> & {
   readonly isInJob?: boolean;
   /** Set by the hook itself: `hooks.onOutage` has allowed the call, without a decision. */
   readonly isUnchecked?: boolean;
+  /** Set by the hook itself: the file whose secret the call would drop. */
+  readonly secretFile?: string;
 };
 
 export interface Reason {
@@ -83,18 +85,19 @@ function sentencesOf(result: HookResult): [facts: Sentences, instructions?: Sent
     reasons = [],
     action,
     resource,
-    message,
     ref,
     approval,
     link,
     approvers,
     isInJob,
+    secretFile,
   } = result;
+  const message = secretFile ? `${result.message} File: ${secretFile}` : result.message;
   const target = resource && `${resource.type}::${JSON.stringify(resource.id)}`;
   const what = target ? `${action} on ${target}` : 'it';
   if (decision === 'confirm') {
     // A command can have many files, and a variable or a pattern can hide their names.
-    const file = resource?.type === 'File' ? `File: ${resource.id}` : undefined;
+    const file = resource?.type === 'File' && !secretFile ? `File: ${resource.id}` : undefined;
     return [['Halos asks you to confirm this call.', message, file]];
   }
   if (decision === 'needs_approval') {
@@ -144,6 +147,7 @@ function sentencesOf(result: HookResult): [facts: Sentences, instructions?: Sent
       ],
     ];
   }
+  const decided = ref === undefined ? '' : ` (decision ${ref})`;
   const explanations = isInJob ? JOB_EXPLANATIONS : EXPLANATIONS;
   // Claude Code shows its user only about 170 characters, so the explanation precedes the details.
   return [
@@ -151,7 +155,7 @@ function sentencesOf(result: HookResult): [facts: Sentences, instructions?: Sent
       `Halos denied ${action ?? 'this call'}.`,
       message,
       Object.hasOwn(explanations, first) ? explanations[first] : undefined,
-      `Details: ${reasons.join(', ')}${target ? `, for ${target}` : ''} (decision ${ref}).`,
+      `Details: ${reasons.join(', ')}${target ? `, for ${target}` : ''}${decided}.`,
     ],
     ['Do not try to achieve the same in another way.'],
   ];

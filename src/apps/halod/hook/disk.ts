@@ -83,6 +83,11 @@ export function scopeOf(pattern: string): { folder: string; extension: string } 
   return { folder: realPathOf(folder), extension: /\.\w+$/.exec(pattern)?.[0] ?? '' };
 }
 
+/** Whether a name matches a pattern with wildcards and character classes. */
+export function matchesName(name: string, pattern: string): boolean {
+  return isMatch(name, pattern.match(SYMBOL) ?? []);
+}
+
 /**
  * Matches a name against a pattern, by tracking the positions at which the symbols so far can end.
  * A regular expression could take time that is exponential in the number of `*`.

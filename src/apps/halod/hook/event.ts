@@ -12,6 +12,7 @@ import {
   type ReportedCall,
   requireWithinLimit,
 } from '#coding-agents/hooks/event-fields.js';
+import type { FileChange } from '#coding-agents/hooks/file-changes.js';
 import { gatewayCall } from '#coding-agents/hooks/gateway-calls.js';
 import { type ReplacingCall, withReplacedFiles } from '#coding-agents/hooks/replaced-files.js';
 import { builtInCall, localCall, toolId } from '#coding-agents/hooks/tool-calls.js';
@@ -42,6 +43,14 @@ export interface HookBody extends ReportedCall {
   readonly sender?: string;
   /** The indexes of the actions that replace a whole file. They are sent in the query. */
   readonly replaces?: readonly number[];
+}
+
+/** What a call would do to the content of files. It stays on the device. */
+export interface CallChanges {
+  /** The changes, once for each language in which the call was read. */
+  readonly readings: readonly (readonly FileChange[])[];
+  readonly projects: readonly string[];
+  readonly environment: NodeJS.ProcessEnv;
 }
 
 export async function readEvent(input: NodeJS.ReadableStream): Promise<string> {
@@ -84,23 +93,37 @@ export function parseEvent(text: string, source: EventSource): SentEvent {
   return { adapter, agent: isSetUp ? adapter : client, authorship, ...event };
 }
 
+/** Returns only the request of `analyzeEvent`. */
+export async function bodyOf(
+  textOrEvent: string | SentEvent,
+  source: EventSource,
+): Promise<HookBody> {
+  return (await analyzeEvent(textOrEvent, source)).body;
+}
+
 /**
  * Builds the request for an event: its actions, such as `shell:run` and `file:write`, and its
  * directory and repository. An MCP call that a gateway will decide is reported without actions of
  * its own. Inspects the disk, and rejects with `UnusableCall`.
  */
-export async function bodyOf(
+export async function analyzeEvent(
   textOrEvent: string | SentEvent,
   source: EventSource,
-): Promise<HookBody> {
-  const { home } = source;
+): Promise<{ body: HookBody; changes: CallChanges }> {
+  const { home, environment } = source;
   const sentEvent = typeof textOrEvent === 'string' ? parseEvent(textOrEvent, source) : textOrEvent;
   const { fields: event, start, canConfirm, mayUseGateway, server, adapter, agent } = sentEvent;
   const sender = sentEvent.sender ?? (adapter === agent ? undefined : adapter);
   const { tool, session, directory, input } = fieldsOf(event, isAbsolute);
   const { authorship, hasOtherEnvironment } = sentEvent;
   const position = { cwd: directory, start, authorship, hasOtherEnvironment };
-  const workspace = workspaceOf(position, input, source, realPath);
+  const readings: FileChange[][] = [];
+  const newChangeList = (): FileChange[] => {
+    const changes: FileChange[] = [];
+    readings.push(changes);
+    return changes;
+  };
+  const workspace = { ...workspaceOf(position, input, source, realPath), newChangeList };
   const toolCall: ReplacingCall =
     mayUseGateway && (await goesToGateway({ tool, directory, server }, source))
       ? gatewayCall(tool, input)
@@ -127,7 +150,10 @@ export async function bodyOf(
     ...(sender && { sender }),
     ...(toolCall.replaces && { replaces: toolCall.replaces }),
   };
-  return { ...call, agent, session, tool, ...located, canConfirm };
+  return {
+    body: { ...call, agent, session, tool, ...located, canConfirm },
+    changes: { readings, projects: workspace.projects, environment },
+  };
 }
 
 function hasContent(path: string): boolean {

@@ -54,12 +54,13 @@ import { startUpkeep } from '../upkeep.js';
 import { ApprovalWait } from './approval-wait.js';
 import { block, EXIT_BLOCKED } from './block.js';
 import { look, watchDeniedReads } from './denied-reads.js';
-import { bodyOf, type HookBody, parseEvent, readEvent } from './event.js';
+import { analyzeEvent, type HookBody, parseEvent, readEvent } from './event.js';
 import type { EventSource } from './gateway-route.js';
 import { type HookCaller, isDevice } from './hook-caller.js';
 import { HookRequests, InterceptedCall } from './outage.js';
 import { OutageWarning } from './outage-warning.js';
 import { startProbe } from './probe.js';
+import { SecretGuard } from './secrets/guard.js';
 import { SeenKills } from './seen-kills.js';
 import { UncheckedCallLog } from './unchecked-calls.js';
 
@@ -173,7 +174,9 @@ async function decideEvent(
   if (await hasOwnPlaceholder(event, source)) return PLACEHOLDER;
   const wasDenied = watchDeniedReads();
   const sent = parseEvent(event, source);
-  const body = await bodyOf(sent, source);
+  const { body, changes } = await analyzeEvent(sent, source);
+  const guard = new SecretGuard(body, changes, source.state);
+  await guard.inspect();
   if (host.handBack !== undefined) {
     // This is a resident process. Another session may have started it inside a sandbox, which also
     // restricts the Git that it runs. If a read was denied, the facts can be wrong, so the call
@@ -186,12 +189,15 @@ async function decideEvent(
   const isOwnEvent = sent.adapter === source.client && sent.sender === undefined;
   if (isOwnEvent) new HookRuns(source.state, source.client).note('tool', sent.major);
   if (isDevice(caller)) startUpkeep(caller, source.state, host);
-  const hook = new Hook(body, caller, source.state, host);
+  const hook = new Hook(body, caller, source.state, host, guard);
   // A job and a device on one machine have different rules and kills, so they share no result.
   const comparedBody = isDevice(caller) ? body : { job: body };
   const call = { event, id: sent.callId, body: comparedBody, command: host.args };
-  const result = await decideOnce(call, source.state, host, () =>
+  const decided = await decideOnce(call, source.state, host, () =>
     hook.decide(source.waitMs, event, onWait),
+  );
+  const result = await guard.apply(decided, async () =>
+    isDevice(caller) ? source.state.savedToken(body.agent) : caller.guardedToken(),
   );
   if (result.decision === 'allow' || result.decision === 'confirm') sent.authorship.noteCall(body);
   return isDevice(caller) ? result : { isInJob: true, ...result };
@@ -221,7 +227,7 @@ async function decideUnreadable(
   const caller = await source.caller().catch(() => Promise.reject(cause));
   const allowsOutage = mayRunUnchecked({ agent: client }, state, host);
   const requests = new HookRequests(caller, state, host);
-  const hook = new Hook(unreadableCall(client, home), caller, state, host, requests);
+  const hook = new Hook(unreadableCall(client, home), caller, state, host, undefined, requests);
   try {
     const { mode } = await requests.call(operation('GET /api/v1/hooks'), allowsOutage);
     if (mode !== 'observe') throw cause;
@@ -298,6 +304,7 @@ class Hook {
     private readonly caller: HookCaller,
     private readonly state: StateDirectory,
     private readonly host: Host,
+    private readonly guard?: SecretGuard,
     private readonly requests = new HookRequests(caller, state, host),
   ) {}
 
@@ -350,7 +357,7 @@ class Hook {
     // All attempts share the ID, so that they use one approval. A proxy could drop a header.
     const id = newWrite(this.host).key;
     const post = async ({ sender, replaces, ...body }: HookBody) => {
-      const query = { id, replaces: replaces?.join('.') };
+      const query = { id, replaces: replaces?.join('.'), ...this.guard?.query };
       const headers = sender === undefined ? {} : { [SENDER_HEADER]: sender };
       const call = operation('POST /api/v1/hooks/calls', { query, body });
       const result = await requests.call({ ...call, headers }, allowsOutage);
@@ -365,6 +372,7 @@ class Hook {
     try {
       const result = await caller.client.retrying(attempt, RETRIES_MS);
       new OutageWarning(state).endOutage();
+      if (await this.guard?.learnFormats(result)) return await this.send(deadlineMs, allowsOutage);
       // A call without actions has no `onOutage`, because the server does not evaluate it.
       if (result.onOutage === undefined) return result;
       new SeenKills(state).onDecision(this.body, result.reasons ?? []);

@@ -5,7 +5,7 @@
 import { HOOKS_AUDIENCE } from '#identity/job.js';
 import { attempt } from '../attempt.js';
 import type { Host } from '../host.js';
-import { JobTokens } from '../job/tokens.js';
+import { GUARDED_GATEWAY, JobTokens } from '../job/tokens.js';
 import {
   CallError,
   type DeviceRequest,
@@ -44,6 +44,11 @@ export class JobClient {
   /** Whether `halod finish` has run, after which no process may obtain a token for the job. */
   get isFinished(): boolean {
     return this.folder?.record()?.isFinished === true;
+  }
+
+  /** The job's last token for a gateway that declares the guard, if it has obtained one. */
+  guardedToken(): Promise<string | undefined> {
+    return this.tokens.last(GUARDED_GATEWAY);
   }
 
   /** Calls the server. After a rejection, such as for a kill, an outage no longer allows calls. */

@@ -4,8 +4,10 @@
  * repository configures: no hook, filter, file monitor or transport. If Git fails, a possible loss
  * counts as a real one.
  */
+
 import { spawnSync } from 'node:child_process';
 import { join, parse, relative, resolve, sep } from 'node:path';
+import type { Discard } from '#coding-agents/hooks/file-changes.js';
 import type { Change, Repositories } from '#coding-agents/hooks/files.js';
 import { isWithin } from '#coding-agents/hooks/places.js';
 import { systemClock } from '#runtime/time/clock.js';
@@ -44,6 +46,7 @@ export class LocalRepositories implements Repositories {
   private singleFiles = 0;
   /** Git's output by command, so that a delete of many files costs no more than a delete of one. */
   private readonly outputs = new Map<string, string | undefined>();
+  private readonly savedByPath = new Map<string, ReadonlySet<string> | undefined>();
 
   constructor(private readonly environment: NodeJS.ProcessEnv) {}
 
@@ -75,6 +78,58 @@ export class LocalRepositories implements Repositories {
     const options = this.withoutFilters(repository);
     const command = ['ls-files', '--modified', '--others', '--', name];
     return options !== undefined && this.git(repository, [...options, ...command]) === '';
+  }
+
+  /**
+   * The files at or below `path` whose content is in the index. Undefined if that is unknown. A file
+   * that Git is told not to check, as with `--skip-worktree`, does not count.
+   */
+  savedFiles(repository: string, path: string): ReadonlySet<string> | undefined {
+    return this.savedByPath.getOrInsertComputed(path, () => {
+      const name = `:(literal)${relative(repository, path).replaceAll(sep, '/') || '.'}`;
+      const options = this.withoutFilters(repository);
+      const command = ['ls-files', '-z', '-v', '--cached', '--modified', '--', name];
+      const entries = options && this.git(repository, [...options, ...command])?.split('\0');
+      const tagged = (tag: string): Set<string> =>
+        new Set(
+          entries?.flatMap((one) => (one[0] === tag ? resolve(repository, one.slice(2)) : [])),
+        );
+      return entries && tagged('H').difference(tagged('C'));
+    });
+  }
+
+  /**
+   * Returns those of the texts that occur in any file of `source`, which is `--cached` or a commit,
+   * one per line. They reach Git on its standard input, because other users can list arguments.
+   */
+  search(repository: string, source: string, texts: readonly string[]): string {
+    const options = ['--no-color', '--no-recurse-submodules', '--text', '-F', '-o', '-h'];
+    const command = ['grep', ...options, '-f', '-', source, '--'];
+    return this.run(repository, command, [0], texts.join('\n')) ?? '';
+  }
+
+  /** The files and folders whose content a Git command would throw away, as far as that is known. */
+  discardedPaths({ directory, kinds, paths, clean }: Discard): string[] {
+    if (clean === undefined) {
+      const repository = repositoryOf(directory) ?? directory;
+      return (this.status(directory, kinds, paths) ?? [])
+        .filter((entry) => kinds.some((kind) => STATUS[kind].test(entry)))
+        .map((entry) => resolve(repository, entry.slice(3)));
+    }
+    const ignoredOption = kinds.includes('untracked') ? '-x' : '-X';
+    const listed = this.git(directory, [
+      '-c',
+      'core.quotePath=false',
+      'clean',
+      '--dry-run',
+      ...(kinds.includes('ignored') ? [ignoredOption] : []),
+      ...(clean.hasFolders ? ['-d'] : []),
+      ...clean.except.map((pattern) => `--exclude=${pattern}`),
+      '--',
+      ...paths,
+    ]);
+    const names = listed?.match(/(?<=^Would remove ).+/gm) ?? [];
+    return names.map((name) => resolve(directory, name));
   }
 
   /** The tracked files whose content Git lacks. Undefined if that is unknown. */
@@ -184,7 +239,12 @@ export class LocalRepositories implements Repositories {
     return this.outputs.get(key);
   }
 
-  private run(directory: string, args: readonly string[], codes: number[]): string | undefined {
+  private run(
+    directory: string,
+    args: readonly string[],
+    codes: number[],
+    input?: string,
+  ): string | undefined {
     this.deadlineMs ??= systemClock.monotonicMs() + DEADLINE_MS;
     const timeout = Math.floor(this.deadlineMs - systemClock.monotonicMs());
     if (timeout <= 0 || [directory, ...args].some((arg) => arg.includes('\0'))) return undefined;
@@ -198,9 +258,12 @@ export class LocalRepositories implements Repositories {
         GIT_OPTIONAL_LOCKS: '0',
         GIT_NO_LAZY_FETCH: '1',
         GIT_ALLOW_PROTOCOL: '',
+        // The output of `git clean` is translated.
+        LC_ALL: 'C',
       },
       encoding: 'utf8',
-      stdio: ['ignore', 'pipe', 'ignore'],
+      input,
+      stdio: [input === undefined ? 'ignore' : 'pipe', 'pipe', 'ignore'],
       maxBuffer: OUTPUT_BYTES_MAX,
       killSignal: 'SIGKILL',
       timeout,

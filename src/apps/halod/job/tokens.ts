@@ -119,6 +119,11 @@ export class JobTokens {
     }
   }
 
+  /** The saved token, even if it has expired. */
+  async last(kind: TokenKind): Promise<string | undefined> {
+    return (await this.saved(kind))?.token;
+  }
+
   forget(): void {
     for (const name of Object.values(NAMES)) this.state.saveToken(name, undefined);
   }

@@ -31,7 +31,7 @@ import {
 } from '#http/schema/schema.js';
 import { ARGUMENTS_BYTES_MAX } from '#policy/request/arguments.js';
 import { DAY_SECONDS } from '#runtime/time/units.js';
-import { ALPHABETS, type OwnFormat } from '#secrets/own-formats.js';
+import { secretFormat } from '../secret-format-schema.js';
 
 const LISTED_BUDGETS_MAX = 32;
 const LISTED_RESOURCES_MAX = 1_000;
@@ -137,20 +137,7 @@ export const admission = fields({
     yesOrNo('The schema declares `model:call`, so model calls need a decision.'),
   ),
   issuesAgentTokens: optional(yesOrNo('Users can obtain tokens for their agents.')),
-  secretFormats: optional(
-    array(
-      fields({
-        name: name('What findings call such a secret.'),
-        prefix: name('The text with which it begins.'),
-        alphabet: word(
-          Object.keys(ALPHABETS) as OwnFormat['alphabet'][],
-          'What follows the prefix.',
-        ),
-        minLength: count('The fewest characters after the prefix.'),
-        maxLength: count('The most characters after the prefix.'),
-      }),
-    ),
-  ),
+  secretFormats: optional(array(secretFormat)),
   decision: optional(fields(decision)),
   hold: optional(fields({ id: name('The hold ID.'), items: array(holdItem) })),
   usage: optional(

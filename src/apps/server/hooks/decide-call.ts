@@ -35,16 +35,15 @@ import { checkedArguments } from '#policy/request/arguments.js';
 import { toolLabel } from '#summaries/displayed-names.js';
 import { requestsOf } from './facts.js';
 import type { hookCall, hookResult } from './schemas.js';
-import { secretRisksOf } from './secret-risks.js';
+import { type FileFacts, secretRisksOf } from './secret-risks.js';
 
 type Result = Infer<typeof hookResult>;
-type SentCall = Infer<typeof hookCall> & {
-  readonly sender?: string;
-  /** Shared by the attempts of one call. */
-  readonly id?: string | undefined;
-  /** The indexes of the actions that replace a whole file. */
-  readonly replaces?: readonly number[] | undefined;
-};
+type SentCall = Infer<typeof hookCall> &
+  FileFacts & {
+    readonly sender?: string;
+    /** Shared by the attempts of one call. */
+    readonly id?: string | undefined;
+  };
 type Device = Extract<Requester, { type: 'device' }>;
 /** What the hook reported, apart from who it is. */
 type Reported = Omit<JobCall, 'workload' | 'agent' | 'run' | 'checkout' | 'waitMs'>;

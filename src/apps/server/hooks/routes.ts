@@ -6,6 +6,7 @@ import { approvalCaller, decisionCallerOf } from '#actors/decisions/callers.js';
 import { decisions } from '#actors/decisions/contract.js';
 import { decisionProblems } from '#actors/decisions/problems.js';
 import { requesterOf } from '#actors/devices/requester.js';
+import { secretFormatsFile } from '#actors/findings/settings.js';
 import { isSender, SENDER_HEADER } from '#coding-agents/hooks/sender.js';
 import { CODING_AGENTS } from '#coding-agents/names.js';
 import { httpProblems } from '#http/problems/problems.js';
@@ -28,6 +29,12 @@ function hookCallerOf(caller: RouteCaller): Parameters<typeof decideHookCall>[1]
   return device;
 }
 
+function actionIndexes(which: string) {
+  const pattern = /^\d{1,3}(?:\.\d{1,3}){0,511}$/;
+  const description = `The indexes of the actions ${which}`;
+  return optional(textLike(pattern, 'numbers that are separated by dots', description));
+}
+
 const decideCall = defineRoute({
   operationId: 'decideHookCall',
   summary:
@@ -46,13 +53,12 @@ const decideCall = defineRoute({
     id: optional(
       opaque(64, 'A random ID that the attempts of one call share, so that they use one approval.'),
     ),
-    replaces: optional(
-      textLike(
-        /^\d{1,3}(?:\.\d{1,3}){0,511}$/,
-        'numbers that are separated by dots',
-        'The indexes of the actions that replace the whole content of a file, such as `0.2`.',
-      ),
+    replaces: actionIndexes('that replace the whole content of a file, such as `0.2`.'),
+    keeps: actionIndexes('that replace or delete a file, but lose none of its secrets.'),
+    drops: optional(
+      textLike(/^\d{1,3}$/, 'a number', 'The index of an action that drops a secret of a file.'),
     ),
+    drops_by: optional(word(['rewrite', 'deletion'], 'How it does so. Default: `rewrite`.')),
   }),
   ignoresUnknown: true,
   body: {
@@ -82,9 +88,18 @@ const decideCall = defineRoute({
   handle: async (request, context) => {
     const { body, query, caller } = request;
     const sender = request.header(SENDER_HEADER);
-    const replaces = query.replaces?.split('.').map(Number);
-    const call = { id: query.id, replaces, ...(isSender(sender) && { sender }), ...body };
-    return { status: 200, body: await decideHookCall(call, hookCallerOf(caller), context) };
+    const { id, replaces, keeps, drops, drops_by: kind = 'rewrite' } = query;
+    const call = {
+      id,
+      replaces: replaces?.split('.').map(Number),
+      keeps: keeps?.split('.').map(Number),
+      drops: drops === undefined ? undefined : { at: Number(drops), kind },
+      ...(isSender(sender) && { sender }),
+      ...body,
+    };
+    const result = await decideHookCall(call, hookCallerOf(caller), context);
+    const secretFormats = [...context.settings.of(secretFormatsFile)];
+    return { status: 200, body: { ...result, secretFormats } };
   },
 });
 

@@ -1,6 +1,7 @@
 /**
  * The schemas of the hook routes: the call that `halod hook` sends, its result, and a confirmation.
  */
+
 import { array, optional, string } from 'superstruct';
 import { damagedFiles } from '#actors/calls/schemas.js';
 import { APPROVERS_MAX } from '#actors/decisions/hooks/approvers.js';
@@ -30,6 +31,7 @@ import {
   yesOrNo,
 } from '#http/schema/schema.js';
 import { callSummary } from '#summaries/schemas.js';
+import { secretFormat } from '../secret-format-schema.js';
 import { actionFacts } from './facts.js';
 
 /** The clients' hook timeout. */
@@ -95,6 +97,7 @@ export const hookResult = fields({
     opaque(EVENT_BYTES_MAX, 'Where the user confirms a denied call, or sees one that waits.'),
   ),
   approvers: optional(approvers),
+  secretFormats: optional(array(secretFormat)),
 });
 
 export const confirmation = fields({

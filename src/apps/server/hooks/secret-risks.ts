@@ -8,21 +8,30 @@ import type { CanonicalRequest } from '#policy/request/request.js';
 
 const SHELL_WITHOUT_SCRIPT = /^(?:(?:ba|z|da|k|fi|t?c)?sh|pwsh|powershell|cmd|su|sudo)(?: -\S*)*$/;
 
-interface Call {
+/** What a hook has found out about the files of a call. Each number is the index of an action. */
+export interface FileFacts {
+  /** The actions that replace a whole file. */
+  readonly replaces?: readonly number[] | undefined;
+  /** The actions that replace or delete a file, but lose none of its secrets. */
+  readonly keeps?: readonly number[] | undefined;
+  /** An action that drops a secret which Git cannot restore. */
+  readonly drops?: { readonly at: number; readonly kind: 'rewrite' | 'deletion' } | undefined;
+}
+
+interface Call extends FileFacts {
   readonly agent: CodingAgent;
   readonly actions: readonly LocalAction[];
-  /** The indexes of the actions that replace a whole file. */
-  readonly replaces?: readonly number[] | undefined;
 }
 
 export function secretRisksOf(
-  { agent, actions, replaces = [] }: Call,
+  { agent, actions, replaces, keeps, drops }: Call,
   requestOf: (action: LocalAction) => CanonicalRequest,
 ): SecretRisk[] {
   const replacing = new Set(replaces);
+  const keeping = new Set(keeps);
   const mayOpenShell = PRODUCTS[agent].typesWithoutHook && actions.some(isShellWithoutScript);
-  return actions.flatMap((action, at): SecretRisk[] => {
-    if (action.remote) return [];
+  const risks = actions.flatMap((action, at): SecretRisk[] => {
+    if (action.remote || keeping.has(at)) return [];
     if (action.action === 'file:write' && (action.deletes || replacing.has(at))) {
       const kind = replacing.has(at) ? 'rewrite' : 'deletion';
       return [{ kind, request: requestOf(action), read: requestOf(shownFileOf(action)) }];
@@ -30,6 +39,8 @@ export function secretRisksOf(
     const isOpen = mayOpenShell && isShellInput(action);
     return isOpen ? [{ kind: 'openShell', request: requestOf(action) }] : [];
   });
+  const dropping = drops && (actions[drops.at] ?? actions[0]);
+  return drops && dropping ? [{ kind: drops.kind, request: requestOf(dropping) }, ...risks] : risks;
 }
 
 function isShellWithoutScript({ command = '' }: LocalAction): boolean {

@@ -3,6 +3,7 @@
  * arguments. A known cmdlet becomes its POSIX equivalent, and anything else counts as a program.
  * "Run" here means adding actions: nothing is executed.
  */
+
 import type { Text } from '../../hooks/files.js';
 import { requireTracked } from '../../hooks/too-many.js';
 import { addIfPath } from '../files.js';
@@ -11,6 +12,7 @@ import { known } from '../variables.js';
 import { nativeArgument, windowsProgram, wordsIn } from '../windows.js';
 import { innerOf, isEnvironmentSetup } from '../wrappers.js';
 import { type Argument, type Bound, bind, cmdletOf, RENAMED } from './cmdlets.js';
+import { contentIn, withoutContent } from './contents.js';
 import { type Equivalent, equivalentOf, pathsOf } from './equivalents.js';
 import { temporaryFile } from './methods.js';
 import {
@@ -34,8 +36,10 @@ export interface Position {
   readonly input?: readonly Value[] | undefined;
 }
 
-/** Cmdlets that output the objects that they get, or some of them. */
-const FILTERS = /^(?:(?:select|where|sort|foreach)-object|out-string|get-unique)$/;
+/** Cmdlets that output the objects that they get. */
+const FILTERS = /^(?:(?:sort|foreach)-object|out-string|get-unique)$/;
+/** Cmdlets that output some of the objects that they get. */
+const SELECTORS = /^(?:select|where)-object$/;
 
 export class Commands {
   private readonly aliases = new Map<string, string>();
@@ -66,6 +70,7 @@ export class Commands {
     const renamed = Object.hasOwn(RENAMED, programName) ? RENAMED[programName] : undefined;
     const words = args.flatMap(wordsOf);
     const output = this.runProgram({ ...program, value: renamed ?? programName }, words, position);
+    if (SELECTORS.test(cmdlet)) return position.input?.map(withoutContent) ?? output;
     if (FILTERS.test(cmdlet)) return position.input ?? output;
     if (cmdlet === 'get-command') return words.slice(0, 1);
     if (cmdlet === 'new-temporaryfile') return [temporaryFile()];
@@ -73,14 +78,16 @@ export class Commands {
   }
 
   /** Adds the actions of a POSIX equivalent, and returns its output. */
-  apply({ words, output }: Equivalent, { key }: Position = {}): readonly Value[] {
+  apply({ words, input, output }: Equivalent, { key }: Position = {}): readonly Value[] {
     const { pipe } = this.runner;
-    const { isPrinted } = pipe;
+    const { isPrinted, input: outerInput } = pipe;
+    pipe.input = contentIn(input);
     // A test yields no name that another command could open.
     pipe.isPrinted ||= words[0] === 'test';
     const texts = words.map((word) => (typeof word === 'string' ? known(word) : word));
     this.runner.run(texts, key);
     pipe.isPrinted = isPrinted;
+    pipe.input = outerInput;
     return output ?? [opaque()];
   }
 
@@ -113,7 +120,10 @@ export class Commands {
       this.aliases.set(name, either(all('value')).value.toLowerCase());
     else if (cmdlet === 'start-process') {
       const outputs = [...all('redirectstandardoutput'), ...all('redirectstandarderror')];
-      for (const path of pathsOf(outputs)) files.addOverwrite(path);
+      for (const path of pathsOf(outputs)) {
+        files.addOverwrite(path);
+        files.changes.replace(path);
+      }
       for (const path of pathsOf(all('redirectstandardinput'))) files.add('file:read', path);
       flow.isolated(() => {
         for (const path of pathsOf(all('workingdirectory'))) files.current = files.enter(path);

@@ -14,6 +14,8 @@ export interface Equivalent {
   readonly words: readonly (string | Text)[];
   /** What the cmdlet passes down the pipeline. Default: unknown. */
   readonly output?: readonly Value[];
+  /** What the cmdlet writes to its files. Default: unknown. */
+  readonly input?: readonly Value[] | undefined;
 }
 
 /** One call of a cmdlet. `bound` has its arguments by parameter name. */
@@ -53,8 +55,9 @@ export function pathsOf(values: readonly Value[] = []): Value[] {
   return flat(values).map((value) => mapped(value, plain));
 }
 
-export function readOf(paths: readonly Text[]): Equivalent {
-  return { words: ['cat', ...paths], output: [{ ...opaque(), sources: paths }] };
+export function readOf(paths: readonly Text[], files: Files, isWhole = true): Equivalent {
+  const content = isWhole ? paths.flatMap((path) => files.changes.contentOf(path)) : [];
+  return { words: ['cat', ...paths], output: [{ ...opaque(), sources: paths, content }] };
 }
 
 /**
@@ -112,7 +115,8 @@ function fileChangeOf(cmdlet: string, paths: Value[], call: Call): Equivalent | 
     case 'tee-object': {
       const keeps = bound.has('append') || bound.has('noclobber');
       const { words } = keeps ? { words: ['tee', '-a', ...paths] } : overwriteOf(paths, files);
-      return { words, output: (cmdlet === 'tee-object' && input) || [] };
+      const written = bound.get('value') ?? bound.get('inputobject') ?? input;
+      return { words, input: written, output: (cmdlet === 'tee-object' && input) || [] };
     }
     case 'mkdir':
     case 'new-item':
@@ -141,7 +145,7 @@ function fileReadOf(
   given: Value[] | undefined,
   call: Call,
 ): Equivalent | undefined {
-  const { bound, input } = call;
+  const { bound, files, input } = call;
   const paths = given ?? [];
   switch (cmdlet) {
     case 'get-childitem': {
@@ -160,7 +164,7 @@ function fileReadOf(
       return { words: ['test', '-e', ...paths] };
     case 'get-content':
     case 'import-csv':
-      return readOf(paths);
+      return readOf(paths, files, !bound.has('totalcount') && !bound.has('tail'));
     case 'select-string': {
       const patterns = (bound.get('pattern') ?? []).flatMap((pattern) => ['-e', pattern]);
       // Files in the pipeline are searched, and any other input is text.

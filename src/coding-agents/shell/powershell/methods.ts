@@ -2,9 +2,11 @@
  * The POSIX equivalents and the results of well-known .NET methods and properties, so that rules
  * see `[IO.File]::Delete(path)` as `rm path`.
  */
+
 import type { Files, Workspace } from '../../hooks/files.js';
 import { known, unknown } from '../variables.js';
 import { environmentVariable } from '../windows.js';
+import { replaced } from './contents.js';
 import { type Equivalent, killOf, overwriteOf, parentOf, pathsOf, readOf } from './equivalents.js';
 import { either, flat, generated, joinedBy, narrowed, type Value } from './values.js';
 
@@ -31,8 +33,9 @@ export function staticEffect(
   const paths = pathsOf(args.slice(0, 1));
   const [first, second] = args;
   const isSet = second !== undefined && second.value !== 'false';
-  if (/^io\.file::(?:read|openread|opentext)/.test(name)) return readOf(paths);
-  if (/^io\.file::(?:write|create)/.test(name)) return overwriteOf(paths, files);
+  if (/^io\.file::(?:read|openread|opentext)/.test(name)) return readOf(paths, files);
+  if (/^io\.file::(?:write|create)/.test(name))
+    return { ...overwriteOf(paths, files), input: args.slice(1, 2) };
   if (/^io\.file::append/.test(name)) return { words: ['tee', '-a', ...paths] };
   switch (name.replace(/^microsoft\.visualbasic\.fileio\./, '')) {
     case 'io.file::delete':
@@ -101,6 +104,7 @@ export function memberEffect(
   if (/^(?:parent|directory(?:name)?)$/.test(name))
     return { output: pathsOf(targets).map(parentOf) };
   if (args === undefined) return {};
+  if (name === 'replace') return { output: [replaced(targets, args, true)] };
   if (name === 'kill') return killOf(targets);
   if (name === 'deletefolder') return { words: ['rm', '-r', ...pathsOf(args.slice(0, 1))] };
   if (name === 'deletefile') return { words: ['rm', ...pathsOf(args.slice(0, 1))] };

@@ -2,8 +2,10 @@
  * Evaluates the PowerShell operators with which commands build their paths and arguments. The
  * result of any other operator is unknown.
  */
+
 import { known } from '../variables.js';
 import { requireFewArguments } from '../words.js';
+import { replaced } from './contents.js';
 import { asItems, concat, either, joinedBy, opaque, type Value } from './values.js';
 
 export function applied(
@@ -28,6 +30,10 @@ export function applied(
         concat(parts.map((one, at) => (at % 2 ? (right[Number(one)] ?? opaque()) : known(one)))),
       ];
     }
+    case '-replace':
+    case '-creplace':
+    case '-ireplace':
+      return [replaced(left, right, false)];
     case '?':
       return right;
     case ':':

@@ -5,6 +5,7 @@
  * beforehand (`values.ts`). It passes each command to `Commands`, which reports a POSIX equivalent.
  * All branches and script blocks are read, because any of them may run.
  */
+
 import { summaryOf } from '../../hooks/actions.js';
 import type { Text } from '../../hooks/files.js';
 import { requireTracked } from '../../hooks/too-many.js';
@@ -13,6 +14,7 @@ import { guessesOf, known } from '../variables.js';
 import { ELIDED, requireFewArguments } from '../words.js';
 import { type Argument, bind } from './cmdlets.js';
 import { Commands, type Position } from './commands.js';
+import { contentIn, withoutContent } from './contents.js';
 import { pathsOf } from './equivalents.js';
 import { memberEffect, staticEffect } from './methods.js';
 import { applied } from './operators.js';
@@ -236,10 +238,14 @@ class Reader {
     }
     if (method === 'diagnostics.process::start')
       this.commands.start(given.slice(0, 1), given.slice(1));
-    const { words, output = [opaque()] } = method
+    const {
+      words,
+      input,
+      output = [opaque()],
+    } = method
       ? staticEffect(method, given, files, flow.workspace)
       : memberEffect(name, targets, args);
-    return words ? this.commands.apply({ words, output }) : output;
+    return words ? this.commands.apply({ words, input, output }) : output;
   }
 
   private operation(node: Operation): Values {
@@ -294,7 +300,7 @@ class Reader {
     };
     if (variable === undefined) runAll();
     else this.variables.with(variable, items, runAll);
-    return [either(outputs)];
+    return [withoutContent(either(outputs))];
   }
 
   /**
@@ -321,7 +327,7 @@ class Reader {
           one.process && process ? { ...one, process } : narrowed(one),
         );
       }
-      for (const redirect of stage.redirects) this.redirect(redirect);
+      for (const redirect of stage.redirects) this.redirect(redirect, input);
     }
     pipe.mayShowSecrets = mayShowSecrets;
     return input ?? [];
@@ -379,13 +385,15 @@ class Reader {
     return [...fields].map(([name, values]) => ({ name, values }));
   }
 
-  private redirect({ operator, target }: Redirect): void {
+  private redirect({ operator, target }: Redirect, output: Values): void {
     const { files, pipe } = this.runner;
     for (const path of pathsOf(this.shown(false, () => this.values(target)))) {
       if (/^(?:nul)?$/i.test(path.value)) continue;
       if (operator === '<') files.add('file:read', path, { printed: pipe.isPrinted });
       else if (operator.endsWith('>>')) files.add('file:write', path);
       else files.addOverwrite(path);
+      if (operator !== '<')
+        files.changes.redirect(path, contentIn(output), operator.endsWith('>>'));
     }
   }
 }

@@ -3,6 +3,7 @@
  * is a known text, or it is `computed` at run time. A computed value may still have `guesses` of
  * its form, or be one of a few `options`, as after `if ($x) { $a = 'b' }`.
  */
+import type { Content } from '../../hooks/file-changes.js';
 import type { Text } from '../../hooks/files.js';
 import { TOO_MANY } from '../../hooks/too-many.js';
 import { GUESSES_MAX, guessesOf, known, unknown } from '../variables.js';
@@ -25,6 +26,8 @@ export interface Value extends Text {
   readonly origin?: string;
   /** The files that the value was read from. */
   readonly sources?: readonly Text[];
+  /** What is known to be in the value, if that comes from files. */
+  readonly content?: Content;
   /** The name of the processes that the value stands for. `{}` is a narrower selection. */
   readonly process?: string;
   /** The value is the whole content of a directory, at any depth. */
@@ -111,5 +114,9 @@ export function asScript(value: Value): Value {
 /** Marks an item as only some of the files or processes that a pipeline passes on. */
 export function narrowed(item: Value): Value {
   if (item.process !== undefined) return { ...item, process: '{}' };
-  return { ...mapped(item, (path) => path.replace(/(?<=^|\/)\*$/, '{}')), isTree: false };
+  return {
+    ...mapped(item, (path) => path.replace(/(?<=^|\/)\*$/, '{}')),
+    isTree: false,
+    content: [],
+  };
 }

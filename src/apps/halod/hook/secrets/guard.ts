@@ -1,0 +1,101 @@
+/**
+ * The hook's part of the guard against dropped secrets. The hook finds out whether a call would
+ * drop one, and reports only that fact. The server then decides whether the user must confirm.
+ *
+ * If no server has applied the guard, as during an outage, the hook asks on its own: a gateway
+ * keeps hiding secrets for as long as the agent's token lasts.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import type { HookResult } from '#actors/decisions/hooks/responses.js';
+import { SECRET_VERDICTS } from '#actors/decisions/hooks/secret-verdicts.js';
+import { isWithin } from '#coding-agents/hooks/places.js';
+import { guardsByContent } from '#coding-agents/hooks/secret-placeholder.js';
+import type { OwnFormat } from '#secrets/own-formats.js';
+import type { StateDirectory } from '../../state.js';
+import { realPathOf } from '../disk.js';
+import type { CallChanges, HookBody } from '../event.js';
+import type { SecretCheck } from './dropped-secrets.js';
+
+/** The parameters of the hook's request. They name no file, because a firewall may reject that. */
+interface GuardQuery {
+  readonly drops?: string;
+  readonly drops_by?: 'rewrite' | 'deletion';
+  readonly keeps?: string;
+}
+
+export class SecretGuard {
+  private check: SecretCheck = { safePaths: new Set() };
+  private formats: readonly OwnFormat[] = [];
+
+  constructor(
+    private readonly body: HookBody,
+    private readonly changes: CallChanges,
+    private readonly state: StateDirectory,
+  ) {}
+
+  get query(): GuardQuery {
+    const { actions, replaces = [] } = this.body;
+    const { dropped, safePaths } = this.check;
+    // The server guards these actions by the file's name, unless its content shows them to be safe.
+    const safe = actions.flatMap(({ deletes, remote, resource }, at) => {
+      const isGuardedByName = !remote && (deletes || replaces.includes(at));
+      return isGuardedByName && safePaths.has(localPathOf(resource)) ? at : [];
+    });
+    return {
+      ...(dropped && { drops: `${this.causeOf(dropped.path)}`, drops_by: dropped.kind }),
+      ...(safe.length > 0 && { keeps: safe.join('.') }),
+    };
+  }
+
+  /** Inspects the call's files, with the company's formats as the server last sent them. */
+  async inspect(formats = this.state.secretFormats): Promise<void> {
+    this.formats = formats;
+    if (!this.changes.readings.some((changes) => changes.length > 0)) return;
+    const { checkSecrets } = await import('./dropped-secrets.js');
+    const { readings, projects, environment } = this.changes;
+    this.check = await checkSecrets(readings, { projects, environment, formats });
+  }
+
+  /** Saves the formats in a response. Returns true if they reveal that the call drops a secret. */
+  async learnFormats({ secretFormats, decision }: HookResult): Promise<boolean> {
+    if (secretFormats === undefined || isDeepStrictEqual(secretFormats, this.formats)) return false;
+    this.state.secretFormats = secretFormats;
+    const before = this.check.dropped?.kind;
+    await this.inspect(secretFormats);
+    const after = this.check.dropped?.kind;
+    return decision !== 'deny' && before !== 'rewrite' && after !== undefined && after !== before;
+  }
+
+  /**
+   * Returns the call's final result. A server that applies this guard always sends the formats.
+   * `modelToken` returns the token with which the agent calls a gateway, if it has one.
+   */
+  async apply(
+    result: HookResult,
+    modelToken: () => Promise<string | undefined>,
+  ): Promise<HookResult> {
+    const { dropped } = this.check;
+    if (dropped === undefined) return result;
+    const { rules, message } = SECRET_VERDICTS.byContent[dropped.kind];
+    if (result.message === message) return { ...result, secretFile: dropped.path };
+    const isUnguarded = result.decision === 'allow' && result.secretFormats === undefined;
+    if (!isUnguarded || !guardsByContent((await modelToken()) ?? '')) return result;
+    const own = { message, secretFile: dropped.path };
+    if (this.body.canConfirm) return { decision: 'confirm', reasons: [...rules], ...own };
+    return { decision: 'deny', reasons: ['confirmation_required', ...rules], ...own };
+  }
+
+  /** Returns the index of the action that writes the path, or else that of the first action. */
+  private causeOf(path: string): number {
+    const at = this.body.actions.findIndex(
+      ({ action, resource, remote }) =>
+        action === 'file:write' && !remote && isWithin(path, localPathOf(resource)),
+    );
+    return Math.max(at, 0);
+  }
+}
+
+/** A path on a Windows share is not looked up, which would sign the user in to its server. */
+function localPathOf(resource: string): string {
+  return resource.startsWith('//') ? resource : realPathOf(resource);
+}

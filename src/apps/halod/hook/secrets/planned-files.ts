@@ -1,0 +1,170 @@
+/**
+ * Plays through the changes of a tool call, without writing or reading any file. The result tells,
+ * for each affected file, where its content would come from afterward.
+ */
+import { basename, dirname, join, relative } from 'node:path';
+import type {
+  Content,
+  Discard,
+  FileChange,
+  NameFilter,
+  TextEdit,
+} from '#coding-agents/hooks/file-changes.js';
+import { isWithin } from '#coding-agents/hooks/places.js';
+import { exists, isDirectory, matchesName, realPathOf, Search, statsOf } from '../disk.js';
+import type { LocalRepositories } from '../repositories.js';
+import type { Trees } from './trees.js';
+
+/** A part of a planned content. A string is the real path of a file, for what that holds today. */
+export type Source =
+  | string
+  | { readonly text: string }
+  | { readonly input: readonly Source[]; readonly edit: TextEdit };
+
+export interface PlannedFile {
+  readonly sources: readonly Source[];
+  readonly isDeleted?: boolean;
+  /** What the file holds today is a scratch copy. */
+  readonly isTemporary: boolean;
+  /** The call also resets Git's index, which therefore cannot restore the file. */
+  readonly resetsIndex?: boolean;
+}
+
+type Step<Kind> = Extract<FileChange, { kind: Kind }>;
+
+export class PlannedFiles {
+  /** By real path. */
+  readonly files = new Map<string, PlannedFile>();
+
+  constructor(
+    private readonly trees: Trees,
+    private readonly repositories: LocalRepositories,
+  ) {}
+
+  apply(change: FileChange): void {
+    if (change.kind === 'discard') this.discard(change);
+    else if (change.kind === 'copy') this.copy(change);
+    else if (change.kind === 'delete') this.delete(change);
+    else this.write(change);
+  }
+
+  private write(change: Step<'replace' | 'append' | 'edit'>): void {
+    const { isTemporary } = change;
+    const added = change.kind === 'edit' ? [] : this.resolved(change.content);
+    for (const path of this.matching(change.path).map(followed)) {
+      const before = this.sourcesOf(path);
+      if (change.kind === 'edit') {
+        if (change.backup) this.set(path + change.backup, { sources: before, isTemporary });
+        this.set(path, { sources: [{ input: before, edit: change.edit }], isTemporary });
+      } else {
+        const sources = change.kind === 'append' ? [...new Set([...before, ...added])] : added;
+        this.set(path, { sources, isTemporary });
+      }
+    }
+  }
+
+  private delete(change: Step<'delete'>): void {
+    const deleted = { sources: [], isDeleted: true, isTemporary: change.isTemporary };
+    for (const match of this.matching(change.path)) {
+      const path = change.followsLink ? followed(match) : inRealParent(match);
+      const isFolder = statsOf(path)?.isDirectory() === true;
+      if (!isFolder) this.set(path, deleted);
+      if (!change.isTree) continue;
+      const isListed = isFolder && !change.isTemporary && !this.trees.isGenerated(path, true);
+      for (const file of this.filesBelow(path, change, isListed)) this.set(file, deleted);
+    }
+  }
+
+  private copy(change: Step<'copy'>): void {
+    const isIntoFolder = change.isIntoFolder ?? isDirectory(change.path);
+    for (const source of this.matching(change.source.path)) {
+      const target = isIntoFolder ? join(change.path, basename(source)) : change.path;
+      if (!isDirectory(source)) {
+        this.copyFile(source, target, change);
+        continue;
+      }
+      const folder = followed(source);
+      const isListed = exists(target) || !this.trees.isGenerated(folder, true);
+      const moves = change.moves === true && statsOf(source)?.isDirectory() === true;
+      for (const file of this.filesBelow(folder, change, isListed)) {
+        this.copyFile(file, join(target, relative(folder, file)), { ...change, moves });
+      }
+    }
+  }
+
+  private copyFile(source: string, target: string, change: Step<'copy'>): void {
+    const from = followed(source);
+    const to = change.replacesLink ? inRealParent(target) : followed(target);
+    if (from === to || this.files.get(from)?.isDeleted) return;
+    const kept = change.keepsTarget ? this.sourcesOf(to) : [];
+    const sources = [...new Set([...kept, ...this.sourcesOf(from)])];
+    this.set(to, { sources, isTemporary: change.isTemporary });
+    if (!change.moves) return;
+    const { isTemporary } = change.source;
+    this.set(inRealParent(source), { sources: [], isDeleted: true, isTemporary });
+  }
+
+  private discard(change: Discard): void {
+    const planned = {
+      sources: [],
+      isDeleted: change.clean !== undefined,
+      isTemporary: false,
+      resetsIndex: change.kinds.includes('tracked'),
+    };
+    for (const path of this.repositories.discardedPaths(change).map(inRealParent)) {
+      const isFolder = statsOf(path)?.isDirectory() === true;
+      const isListed = isFolder && !this.trees.isGenerated(path, true);
+      const files = isFolder ? this.filesBelow(path, {}, isListed) : [path];
+      for (const file of files) this.set(file, planned);
+    }
+  }
+
+  /** Returns the planned files below a folder and, with `isListed`, those on the disk. */
+  private filesBelow(folder: string, filter: NameFilter, isListed: boolean): string[] {
+    const isFiltered = filter.only !== undefined || (filter.except?.length ?? 0) > 0;
+    const planned = isFiltered ? [] : this.files.keys().filter((path) => isWithin(path, folder));
+    return [...new Set([...planned, ...(isListed ? this.trees.filesBelow(folder, filter) : [])])];
+  }
+
+  /** Expands wildcards, which also match the files that the call has created by then. */
+  private matching(pattern: string): string[] {
+    if (!/[*?[]/.test(pattern) || exists(pattern)) return [pattern];
+    const folder = followed(dirname(pattern));
+    const name = basename(pattern);
+    const isMatch = (path: string): boolean =>
+      dirname(path) === folder &&
+      (name.startsWith('.') || !basename(path).startsWith('.')) &&
+      matchesName(basename(path), name);
+    const matches = [...new Search().matching(pattern), ...this.files.keys().filter(isMatch)];
+    return matches.length > 0 ? [...new Set(matches.map(inRealParent))] : [pattern];
+  }
+
+  private resolved(content: Content): Source[] {
+    const sources = content.flatMap((part): readonly Source[] => {
+      if ('text' in part) return [part];
+      if ('edit' in part) return [{ input: this.resolved(part.input), edit: part.edit }];
+      return this.matching(part.pattern).flatMap((path) => this.sourcesOf(followed(path)));
+    });
+    return [...new Set(sources)];
+  }
+
+  private sourcesOf(path: string): readonly Source[] {
+    return this.files.get(path)?.sources ?? [path];
+  }
+
+  private set(path: string, file: PlannedFile): void {
+    const resetsIndex = file.resetsIndex === true || this.files.get(path)?.resetsIndex === true;
+    this.files.set(path, { ...file, resetsIndex });
+  }
+}
+
+/** Follows every link in a path, which need not exist. */
+function followed(path: string): string {
+  return exists(path) ? realPathOf(path) : inRealParent(path);
+}
+
+/** Follows every link except the last name. */
+function inRealParent(path: string): string {
+  const parent = dirname(path);
+  return parent === path ? path : join(followed(parent), basename(path));
+}

@@ -1,0 +1,73 @@
+/** Lists the files below a directory that can hold a user's secrets, and so skips build output. */
+import { readdirSync } from 'node:fs';
+import { dirname, join, relative, sep } from 'node:path';
+import type { NameFilter } from '#coding-agents/hooks/file-changes.js';
+import { isGenerated } from '#coding-agents/hooks/generated.js';
+import { isWithin } from '#coding-agents/hooks/places.js';
+import { look } from '../denied-reads.js';
+import { matchesName } from '../disk.js';
+import { repositoryOf } from '../project.js';
+import type { LocalRepositories } from '../repositories.js';
+
+/** The directory entries that one call may list, which takes some tens of milliseconds. */
+const ENTRIES_MAX = 20_000;
+
+export class Trees {
+  private entriesLeft = ENTRIES_MAX;
+  private readonly repositoryByFolder = new Map<string, string | undefined>();
+
+  /** `projects` are real paths. */
+  constructor(
+    private readonly projects: readonly string[],
+    private readonly repositories: LocalRepositories,
+  ) {}
+
+  /**
+   * Returns the regular files, those nearest to the root first, because settings are rarely deep in
+   * a tree. Links are not followed. Beyond the bound, the deeper files are left out.
+   */
+  filesBelow(root: string, { only, except = [] }: NameFilter): string[] {
+    const files: string[] = [];
+    const folders = [{ path: root, isSelected: only === undefined }];
+    for (const folder of folders) {
+      if (this.entriesLeft <= 0) break;
+      const entries = look(() => readdirSync(folder.path, { withFileTypes: true })) ?? [];
+      this.entriesLeft -= entries.length;
+      for (const entry of entries.slice(0, ENTRIES_MAX)) {
+        const isNamed = (pattern: string): boolean => matchesName(entry.name, pattern);
+        if (entry.name === '.git' || except.some(isNamed)) continue;
+        const path = join(folder.path, entry.name);
+        const isSelected = folder.isSelected || only?.some(isNamed) === true;
+        if (entry.isFile() && isSelected) files.push(path);
+        else if (entry.isDirectory() && !this.isOutputFolder(path, entry.name)) {
+          folders.push({ path, isSelected });
+        }
+      }
+    }
+    return files;
+  }
+
+  /** Whether a build or a tool creates the file or folder again, with any secrets that it has. */
+  isGenerated(path: string, isFolder: boolean): boolean {
+    const folder = isFolder ? path : dirname(path);
+    const root = this.repositoryOf(folder) ?? this.projects.find((one) => isWithin(path, one));
+    const name = root === undefined ? path : relative(root, path);
+    if (isGenerated(name.replaceAll(sep, '/') + (isFolder ? '/' : ''), 'other')) return true;
+    if (root === undefined) return false;
+    const names = relative(root, folder).split(sep);
+    return names.some((one, at) => this.isOutputFolder(join(root, ...names.slice(0, at + 1)), one));
+  }
+
+  repositoryOf(folder: string): string | undefined {
+    return this.repositoryByFolder.getOrInsertComputed(folder, repositoryOf);
+  }
+
+  /** A folder with a name such as `build` holds source code if Git tracks files in it. */
+  private isOutputFolder(path: string, name: string): boolean {
+    if (isGenerated(`${name}/`, 'other')) return true;
+    if (!isGenerated(`${name}/`, 'ignored')) return false;
+    const repository = this.repositoryOf(path);
+    if (repository === undefined) return isGenerated(`${name}/`, 'untracked');
+    return this.repositories.savedFiles(repository, path)?.size === 0;
+  }
+}

@@ -1,0 +1,150 @@
+/**
+ * Records how a tool call would change the content of files, step by step. The analysis reads no
+ * file for this. `halod` plays the steps through afterward, to find the secrets that they drop.
+ *
+ * A content lists only what is known to be in it. So the output of an unknown program is empty, and
+ * a file that gets such output has lost everything.
+ */
+import type { Text } from './text.js';
+
+/** The kinds of uncommitted work. `modified` excludes what is staged, and `tracked` includes it. */
+export type Change = 'modified' | 'tracked' | 'untracked' | 'ignored';
+
+/** Returns a text after an edit. It can be slow or throw, because a model wrote its patterns. */
+export type TextEdit = (text: string) => string;
+
+export type ContentPart =
+  | { readonly text: string }
+  /** What the matching files hold when the step runs. */
+  | { readonly pattern: string }
+  | { readonly input: Content; readonly edit: TextEdit };
+
+export type Content = readonly ContentPart[];
+
+/** An edit whose result is unknown. */
+export const UNKNOWN_EDIT: TextEdit = () => '';
+
+/** Patterns of names that narrow a directory tree. */
+export interface NameFilter {
+  /** Only the files with one of these names count, or those in a folder with such a name. */
+  readonly only?: readonly string[];
+  readonly except?: readonly string[];
+}
+
+export interface DeleteOptions extends NameFilter {
+  readonly isTree: boolean;
+}
+
+export interface CopyOptions extends NameFilter {
+  /** The source is deleted. */
+  readonly moves?: boolean;
+  /** An existing file at the target stays, or is backed up. */
+  readonly keepsTarget?: boolean;
+  /** A link at the target is replaced, and not the file that it leads to. */
+  readonly replacesLink?: boolean;
+  /** Whether the target is the copy's folder. Default: if it is an existing directory. */
+  readonly isIntoFolder?: boolean | undefined;
+}
+
+/** The uncommitted work that a Git command throws away. */
+export interface Discard {
+  readonly kind: 'discard';
+  readonly directory: string;
+  readonly kinds: readonly Change[];
+  /** Git's pathspecs. Without any, the command applies to all files. */
+  readonly paths: readonly string[];
+  /** Set for `git clean`. */
+  readonly clean?: { readonly hasFolders: boolean; readonly except: readonly string[] } | undefined;
+}
+
+/** An absolute path, which can have wildcards. */
+export interface ChangedPath {
+  readonly path: string;
+  /** The path is in a temporary directory, where only scratch copies are expected. */
+  readonly isTemporary: boolean;
+}
+
+export type FileChange =
+  | (ChangedPath & { readonly kind: 'replace' | 'append'; readonly content: Content })
+  | (ChangedPath & { readonly kind: 'edit'; readonly edit: TextEdit; readonly backup: string })
+  | (ChangedPath & DeleteOptions & { readonly kind: 'delete'; readonly followsLink: boolean })
+  | (ChangedPath & CopyOptions & { readonly kind: 'copy'; readonly source: ChangedPath })
+  | Discard;
+
+export class FileChanges {
+  private isSkipping = false;
+
+  /**
+   * `steps` gets the changes. Without it, nothing is recorded. `pathsOf` returns every path that a
+   * text can name.
+   */
+  constructor(
+    private readonly steps: FileChange[] | undefined,
+    private readonly pathsOf: (text: Text) => ChangedPath[],
+  ) {}
+
+  get isRecording(): boolean {
+    return this.steps !== undefined;
+  }
+
+  contentOf(file: Text): Content {
+    return this.targetsOf(file).map(({ path }) => ({ pattern: path }));
+  }
+
+  replace(file: Text, content: Content = []): void {
+    for (const target of this.targetsOf(file)) this.add({ kind: 'replace', content, ...target });
+  }
+
+  /** A redirection empties its file before the command runs, so `cat a > a` loses everything. */
+  redirect(file: Text, content: Content, appends: boolean): void {
+    if (!appends) this.replace(file);
+    for (const target of this.targetsOf(file)) this.add({ kind: 'append', content, ...target });
+  }
+
+  /** Records an edit in place. `backup` is the suffix of a copy that keeps the earlier content. */
+  edit(file: Text, edit: TextEdit, backup = ''): void {
+    for (const target of this.targetsOf(file)) this.add({ kind: 'edit', edit, backup, ...target });
+  }
+
+  delete(file: Text, options: DeleteOptions): void {
+    const followsLink = file.value.endsWith('/');
+    for (const target of this.targetsOf(file)) {
+      this.add({ kind: 'delete', followsLink, ...options, ...target });
+    }
+  }
+
+  copy(from: Text, to: Text, options: CopyOptions = {}): void {
+    const sources = this.targetsOf(from);
+    const targets = this.targetsOf(to);
+    // The source is a device such as `/dev/null`.
+    if (sources.length === 0 && !options.keepsTarget) this.replace(to);
+    // Equally many values come from the same loop or the same possible directories.
+    const isPaired = sources.length === targets.length;
+    for (const [at, source] of sources.entries()) {
+      for (const target of isPaired ? targets.slice(at, at + 1) : targets) {
+        this.add({ kind: 'copy', source, ...options, ...target });
+      }
+    }
+  }
+
+  discard(discard: Omit<Discard, 'kind'>): void {
+    if (!this.isSkipping) this.steps?.push({ kind: 'discard', ...discard });
+  }
+
+  /** Runs `visit` for commands that are known not to run. Their files are recorded as intact. */
+  skipping(visit: () => void): void {
+    const { isSkipping } = this;
+    this.isSkipping = true;
+    visit();
+    this.isSkipping = isSkipping;
+  }
+
+  private targetsOf(text: Text): ChangedPath[] {
+    return this.isRecording ? this.pathsOf(text) : [];
+  }
+
+  private add(step: Exclude<FileChange, Discard>): void {
+    const { path, isTemporary } = step;
+    this.steps?.push(this.isSkipping ? { kind: 'append', content: [], path, isTemporary } : step);
+  }
+}

@@ -1,0 +1,147 @@
+/** Records how one simple command changes the content of files: see `file-changes.ts`. */
+import type { Content, FileChanges } from '../../hooks/file-changes.js';
+import type { Text } from '../../hooks/text.js';
+import { deletionOf, foundPaths } from '../files.js';
+import { known } from '../variables.js';
+import { Arguments } from './arguments.js';
+import { filterOf } from './filters.js';
+import { outputFilesOf } from './output-files.js';
+
+const COPY_VALUED = '-t --target-directory -S --suffix';
+/** The programs that copy, move or link files, each with its options that take a value. */
+const COPIERS: ReadonlyMap<string, string> = new Map([
+  ['cp', COPY_VALUED],
+  ['mv', COPY_VALUED],
+  ['ln', COPY_VALUED],
+  ['install', `${COPY_VALUED} -m --mode -o --owner -g --group`],
+  ['rsync', '-e --rsh --exclude --include --exclude-from -f --filter'],
+  ['scp', '-i -F -o -P -J'],
+]);
+const REMOTE_PATH = /^(?![A-Za-z]:[\\/])[^/]*:/;
+
+/** Records the command's changes. Returns what it outputs, given its standard `input`. */
+export function addChangesOf(
+  program: string,
+  args: readonly Text[],
+  changes: FileChanges,
+  input: Content,
+): Content {
+  if (program === 'echo' || program === 'printf') return args.map(({ value }) => ({ text: value }));
+  if (program === 'tee' || program === 'sponge') return addTee(program, args, changes, input);
+  const deletion = deletionOf(program, args);
+  if (COPIERS.has(program)) addCopies(program, args, changes);
+  else if (program === 'find' && findDeletes(args)) addFoundDeletes(args, changes);
+  else if (program === 'truncate') addTruncation(args, changes);
+  else if (deletion === undefined) return addFilter(program, args, changes, input);
+  else if (program !== 'rmdir') {
+    const isTree = deletion === 'tree';
+    // `addFoundDeletes` covers the `{}` of `find`, because it knows the tests that narrow it.
+    const files = new Arguments(args).operands.filter(({ value }) => value !== '{}');
+    for (const file of files) changes.delete(file, { isTree });
+  }
+  return [];
+}
+
+/** Covers filters, and every program that no other case does. */
+function addFilter(
+  program: string,
+  args: readonly Text[],
+  changes: FileChanges,
+  input: Content,
+): Content {
+  const filter = filterOf(program, args);
+  if (filter?.edit !== undefined && filter.backup !== undefined) {
+    for (const file of filter.files) changes.edit(file, filter.edit, filter.backup);
+    return [];
+  }
+  const contentOf = (file: Text): Content => (file.value === '-' ? input : changes.contentOf(file));
+  const read = filter?.files.length === 0 ? input : (filter?.files.flatMap(contentOf) ?? []);
+  const output = filter?.edit === undefined ? read : [{ input: read, edit: filter.edit }];
+  for (const file of outputFilesOf(program, args)) changes.replace(file, output);
+  return output;
+}
+
+function addTee(
+  program: string,
+  args: readonly Text[],
+  changes: FileChanges,
+  input: Content,
+): Content {
+  const given = new Arguments(args);
+  for (const file of given.operands) {
+    const appends = given.has('-a --append');
+    if (program === 'sponge' && !appends) changes.replace(file, input);
+    else changes.redirect(file, input, appends);
+  }
+  return input;
+}
+
+function addTruncation(args: readonly Text[], changes: FileChanges): void {
+  const given = new Arguments(args, '-s --size -r --reference');
+  if (given.valuesOf('-s --size').some(({ value }) => /^[+>]/.test(value))) return;
+  for (const file of given.operands) changes.replace(file);
+}
+
+function addCopies(program: string, args: readonly Text[], changes: FileChanges): void {
+  const given = new Arguments(args, COPIERS.get(program));
+  const isSync = program === 'rsync';
+  const [folder] = given.valuesOf('-t --target-directory');
+  const sources = [...given.operands];
+  const target = folder ?? sources.pop();
+  if (target === undefined || REMOTE_PATH.test(target.value)) return;
+  if (isSync && given.has('-n --dry-run')) return;
+  const except = given.valuesOf('--exclude').map(({ value }) => value.replace(/^\/|\/$/g, ''));
+  const isIntoFolder = folder !== undefined || sources.length > 1 || target.value.endsWith('/');
+  const options = {
+    except,
+    moves: program === 'mv',
+    keepsTarget: keepsTarget(program, given),
+    replacesLink: program !== 'cp' && program !== 'scp',
+  };
+  const deletes = isSync && deletionOf(program, args) !== undefined;
+  for (const source of sources) {
+    // These forms copy what is in a folder, without the folder itself.
+    const isContent = (isSync ? /(?:^\.|\/\.?)$/ : /(?:^|\/)\.$/).test(source.value);
+    const isMerged = isContent || (!isSync && given.has('-T --no-target-directory'));
+    if (deletes && isMerged) changes.delete(target, { isTree: true, except });
+    const from = known(source.value.replace(REMOTE_PATH, '/$(remote)/'));
+    changes.copy(REMOTE_PATH.test(source.value) ? from : source, target, {
+      ...options,
+      isIntoFolder: isMerged ? false : isIntoFolder || undefined,
+    });
+  }
+}
+
+function keepsTarget(program: string, given: Arguments): boolean {
+  if (given.has('-b --backup --ignore-existing')) return true;
+  if (program === 'ln') return !given.has('-f --force');
+  if (program !== 'cp' && program !== 'mv') return false;
+  const updatesNone = given.valuesOf('--update').some(({ value }) => value.startsWith('none'));
+  return updatesNone || given.has('-n -i --no-clobber --interactive');
+}
+
+/** Records the deletion of what `find` selects, if that is every file or is selected by name. */
+export function addFoundDeletes(args: readonly Text[], changes: FileChanges): void {
+  const words = args.map(({ value }) => value);
+  if (words.includes('-prune') || words.includes('-empty')) return;
+  const namesOf = (isNegated: boolean): string[] =>
+    words.filter(
+      (_, at) =>
+        /^-i?name$/.test(words[at - 1] ?? '') &&
+        /^(?:!|-not)$/.test(words[at - 2] ?? '') === isNegated,
+    );
+  const only = namesOf(false);
+  const options = { isTree: true, except: namesOf(true), ...(only.length > 0 && { only }) };
+  const hasFiles = !words.includes('-type') || words[words.indexOf('-type') + 1] === 'f';
+  for (const found of foundPaths(args)) {
+    if (only.length === 0 && !(found.endsWith('/*') && hasFiles)) continue;
+    changes.delete(known(found.slice(0, found.lastIndexOf('/') + 1)), options);
+  }
+}
+
+function findDeletes(args: readonly Text[]): boolean {
+  return args.some(
+    ({ value }, at) =>
+      value === '-delete' || (/^-exec/.test(value) && args[at + 1]?.value === 'rm'),
+  );
+}
