@@ -170,7 +170,7 @@ async function testRewrite(t: Test, client: Client, started: Project): Promise<v
       : patch('*** Add File: .env', ...lines.map((line) => `+${line}`)),
     client.shell(`cat > .env <<'END'\n${content}END`),
   ]);
-  matches(t, results, [PLACEHOLDER, /whole file of secrets/, /whole file of secrets/]);
+  matches(t, results, [PLACEHOLDER, /remove a secret/, /remove a secret/]);
   t.equal(readFileSync(file, 'utf8'), before);
 }
 

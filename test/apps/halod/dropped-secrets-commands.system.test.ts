@@ -306,7 +306,7 @@ t.test('PowerShell is evaluated in the same way', async (t) => {
   const keeps = `Add-Content app.conf 'DEBUG=1'
     'DEBUG=1' >> app.conf
     (Get-Content app.conf) -replace 'PORT=.*', 'PORT=2' | Set-Content app.conf
-    (Get-Content app.conf) | ForEach-Object { $_ -replace 'PORT=1', 'PORT=2' } | Set-Content app.conf
+    (Get-Content app.conf) | % { $_ -replace 'PORT=1', 'PORT=2' } | Set-Content app.conf
     $text = Get-Content app.conf -Raw; Set-Content app.conf $text.Replace('PORT=1', 'PORT=2')
     Rename-Item app.conf other.conf
     Move-Item app.conf fixtures`;

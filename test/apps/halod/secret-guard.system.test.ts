@@ -1,15 +1,19 @@
 /** A hidden secret is not overwritten unasked. Commands are only evaluated. */
 import { randomUUID } from 'node:crypto';
-import t from 'tap';
-import { gitHubToken } from '../../fixtures/generated-secrets.js';
+import { rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import t, { type Test } from 'tap';
+import { unverifiedClaim } from '#coding-agents/token-claims.js';
+import { gitHubToken, randomText } from '../../fixtures/generated-secrets.js';
 import { matches } from '../../fixtures/match.js';
 import { Company, Laptop } from './fixtures/laptop.js';
+import type { Canned } from './fixtures/machine.js';
 
 const SECRET = gitHubToken('guarded');
 const SETTINGS = Array.from({ length: 40 }, (_, at) => `SETTING_${at}=${'value'.repeat(4)}\n`).join(
   '',
 );
-const REWRITE = /whole file of secrets/;
+const REWRITE = /can remove a secret that Git cannot restore/;
 const OPEN_SHELL = /input of this shell/;
 
 async function newLaptop(company: Company) {
@@ -17,6 +21,7 @@ async function newLaptop(company: Company) {
   for (const file of ['.env', 'settings.txt']) {
     laptop.write(`project/${file}`, `${SETTINGS}TOKEN=${SECRET}\n`);
   }
+  laptop.write('project/notes.txt', SETTINGS);
   for (const agent of ['claude-code', 'codex']) await laptop.must(`setup ${agent}`);
   const hook = async (agent: string, session_id: string, tool_name: string, tool_input: object) => {
     const event = { session_id, cwd: laptop.path('project'), tool_name, tool_input };
@@ -24,12 +29,13 @@ async function newLaptop(company: Company) {
     return out + err;
   };
   return {
+    laptop,
     hook,
     /** The new content keeps most lines, so no rule about lost work applies. */
-    rewrite: (session: string, file: string) =>
+    rewrite: (session: string, file: string, token = 'CHANGE_ME') =>
       hook('claude-code', session, 'Write', {
         file_path: laptop.path(`project/${file}`),
-        content: `${SETTINGS}TOKEN=CHANGE_ME\n`,
+        content: `${SETTINGS}TOKEN=${token}\n`,
       }),
     async hideSecret(agent: string, session?: string): Promise<void> {
       const token = (await laptop.must(`token --agent ${agent} --audience halo:gateway`)).trim();
@@ -45,15 +51,92 @@ async function newLaptop(company: Company) {
   };
 }
 
-t.test('enforce mode asks before a file of secrets is replaced, and only then', async (t) => {
-  const company = await Company.start(t, (site) =>
-    site.edit('halos/policy/halos.yaml', (text) => text.replace('mode: observe', 'mode: enforce')),
-  );
-  const { hook, rewrite } = await newLaptop(company);
-  matches(t, await rewrite(randomUUID(), '.env'), /"ask".*whole file of secrets/);
-  t.equal(await rewrite(randomUUID(), 'settings.txt'), '');
+function startEnforcing(t: Test): Promise<Company> {
+  return Company.start(t, (site) => {
+    site.edit('halos/policy/halos.yaml', (text) => text.replace('mode: observe', 'mode: enforce'));
+    const format = { name: 'Acme key', prefix: 'acme~', alphabet: 'alphanumeric' };
+    const formats = [{ ...format, minLength: 20, maxLength: 20 }];
+    writeFileSync(join(site.home, 'halos/policy/secret-formats.yaml'), JSON.stringify({ formats }));
+  });
+}
+
+t.test('enforce mode asks before a secret is dropped, and only then', async (t) => {
+  const company = await startEnforcing(t);
+  const { laptop, hook, rewrite } = await newLaptop(company);
+  const queries: string[] = [];
+  company.network.fails = (step, { url = '' }) => {
+    if (step.startsWith('request /calls')) queries.push(url.replace(/.*id=[^&]+/, ''));
+    return false;
+  };
+  laptop.write('project/own.txt', `${SETTINGS}Use acme~${randomText('own', 20)} to sign in.\n`);
+  matches(t, await rewrite(randomUUID(), 'own.txt'), REWRITE, 'the first call learns the formats');
+  matches(t, await rewrite(randomUUID(), 'own.txt'), REWRITE);
+  const dropping = '&replaces=0&drops=0&drops_by=rewrite';
+  t.strictSame(queries, ['&replaces=0', dropping, dropping], 'later calls know them');
+
+  for (const file of ['.env', 'settings.txt']) {
+    matches(t, await rewrite(randomUUID(), file), /"ask".*remove a secret.*File: .+project/, file);
+    t.equal(await rewrite(randomUUID(), file, SECRET), '', `${file} keeps its secret`);
+  }
+  t.equal(await rewrite(randomUUID(), 'notes.txt'), '');
   t.equal(await rewrite(randomUUID(), '.env.local'), '', 'a new file has nothing to lose');
   t.equal(await hook('claude-code', 'a', 'Bash', { command: 'echo A=1 >> .env' }), '');
+  laptop.write('project/.env', `${SETTINGS}DOOR=open sesame\n`);
+  const byName = /"ask".*whole file of secrets/;
+  matches(t, await rewrite(randomUUID(), '.env'), byName, 'its name guards unrecognized values');
+});
+
+t.test('a token declares no later guard than both the hook and the server have', async (t) => {
+  const company = await Company.start(t);
+  const { laptop } = await newLaptop(company);
+  const { credential } = laptop.read('.halod/device.json');
+  const versionOf = async (query: string): Promise<unknown> => {
+    const response = await fetch(
+      `${company.url}/api/v1/agent-credentials?guard=0123abcd&${query}`,
+      {
+        method: 'POST',
+        headers: { authorization: `Bearer ${credential}`, 'content-type': 'application/json' },
+        body: JSON.stringify({ agent: 'codex', audiences: ['halo:gateway'] }),
+      },
+    );
+    const { access_token: token } = (await response.json()) as { access_token: string };
+    return unverifiedClaim(token, 'guardVersion');
+  };
+  t.equal(await versionOf('guard_version=2'), 2);
+  t.equal(await versionOf('guard_version=2&guard_version_max=3'), 3);
+  t.equal(await versionOf('guard_version=2&guard_version_max=9'), 3);
+});
+
+t.test('the hook asks on its own if no server has applied the guard', async (t) => {
+  const company = await Company.start(t);
+  const { laptop, hook, rewrite, hideSecret } = await newLaptop(company);
+  const { canned } = company.network;
+  const respond = (response: Canned): void => {
+    const isDown = response.status === 503;
+    company.network.canned = (path) =>
+      isDown || path.startsWith('/calls') ? response : canned(path);
+  };
+  const responses = {
+    'a server that guards only by name': { status: 200, body: '{"decision": "allow"}' },
+    'an outage': { status: 503, body: '' },
+  };
+  t.equal(await rewrite('one', 'notes.txt'), '', 'the hook learns that an outage allows calls');
+  for (const agent of ['claude-code', 'codex']) {
+    rmSync(laptop.path(`.halod/token-${agent}`), { force: true });
+  }
+  for (const [name, response] of Object.entries(responses)) {
+    respond(response);
+    t.equal(await rewrite('one', 'settings.txt'), '', `${name}: no gateway can have hidden it`);
+  }
+  company.network.canned = canned;
+  for (const agent of ['claude-code', 'codex']) await hideSecret(agent, 'one');
+  for (const [name, response] of Object.entries(responses)) {
+    respond(response);
+    matches(t, await rewrite('one', 'settings.txt'), /"ask".*remove a secret/, name);
+    const denial = await hook('codex', 'one', 'Bash', { command: 'rm settings.txt' });
+    matches(t, denial, /"deny".*deletes a secret.*Ask the user to run it/, name);
+    t.equal(await rewrite('one', 'notes.txt'), '', name);
+  }
 });
 
 t.test('observe mode asks only in a session from which a secret was hidden', async (t) => {
@@ -65,14 +148,15 @@ t.test('observe mode asks only in a session from which a secret was hidden', asy
   for (const agent of ['claude-code', 'codex']) await hideSecret(agent, 'one');
   t.notOk(company.site.provider.calls.some(({ body }) => body.includes(SECRET)));
   matches(t, await rewrite('one', '.env'), REWRITE);
+  matches(t, await shell('claude-code', 'render -o settings.txt'), REWRITE);
   matches(t, await shell('claude-code', 'cp .env.example .env'), REWRITE);
-  matches(t, await shell('codex', 'echo A=1 > .env'), /whole file of secrets.*console.confirm/);
+  matches(t, await shell('codex', 'echo A=1 > .env'), /remove a secret.*console.confirm/);
   matches(t, await shell('claude-code', 'cat .env; cp .env.example .env'), REWRITE);
-  matches(t, await shell('claude-code', 'rm .env'), /deletes a whole file of secrets/);
+  matches(t, await shell('claude-code', 'rm .env'), /deletes a secret/);
   for (const command of ['bash', 'zsh -il']) matches(t, await shell('codex', command), OPEN_SHELL);
   for (const [agent, command] of [
     ['claude-code', 'bash'],
-    ['claude-code', 'rm settings.txt'],
+    ['claude-code', 'rm notes.txt'],
     ['claude-code', 'grep -v OLD .env > new && mv new .env'],
     ['codex', 'bash test.sh'],
     ['codex', 'eval "$(direnv export bash)"'],

@@ -81,8 +81,8 @@ export class LocalRepositories implements Repositories {
   }
 
   /**
-   * The files at or below `path` whose content is in the index. Undefined if that is unknown. A file
-   * that Git is told not to check, as with `--skip-worktree`, does not count.
+   * The files at or below `path` whose content is in the index. Undefined if that is unknown. A
+   * file that Git is told not to check, as with `--skip-worktree`, does not count.
    */
   savedFiles(repository: string, path: string): ReadonlySet<string> | undefined {
     return this.savedByPath.getOrInsertComputed(path, () => {
@@ -108,7 +108,7 @@ export class LocalRepositories implements Repositories {
     return this.run(repository, command, [0], texts.join('\n')) ?? '';
   }
 
-  /** The files and folders whose content a Git command would throw away, as far as that is known. */
+  /** The files and folders that a Git command would reset or delete, as far as that is known. */
   discardedPaths({ directory, kinds, paths, clean }: Discard): string[] {
     if (clean === undefined) {
       const repository = repositoryOf(directory) ?? directory;

@@ -11,10 +11,11 @@ import { Arguments, restOf } from './arguments.js';
 /** Such as `--output`, `-out`, `--outFile`, `--result-file` and `--output-document`. */
 const OUTPUT_OPTION = new RegExp(
   '^--?(?:out(?:put)?(?:[-_]?(?:file(?:name)?|path|document))?|' +
-    '(?:result|dest(?:ination)?|target|save|write|export)[-_]?(?:file|to)|dest(?:ination)?|keyout)$',
+    '(?:result|dest(?:ination)?|target|save|write|export)[-_]?(?:file|to)|' +
+    'dest(?:ination)?|keyout)$',
   'i',
 );
-/** In these programs, `-o` is a switch or an operator, and can precede a file that they only read. */
+/** In these programs, `-o` is a switch or an operator, and can precede a file that is read. */
 const WITHOUT_OUTPUT_LETTER = wordSet(`grep egrep fgrep zgrep rg ag ack git ls test [ find fd od
   strings tar zip unzip rsync ssh scp sftp lsof xclip dotenv dotenvx env-cmd node-env-run join
   heroku echo printf`);

@@ -1,6 +1,6 @@
 /**
  * Evaluates the common commands of a `sed` script, and Perl's substitutions, on a text. It shows
- * whether an edit keeps a file's secrets. Any other command throws, so its result counts as unknown.
+ * whether an edit keeps a file's secrets. Any other command throws, so its result is unknown.
  */
 import { type Dialect, regExpOf } from './patterns.js';
 

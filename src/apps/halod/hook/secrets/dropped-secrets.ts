@@ -89,7 +89,10 @@ class Inspection {
       return !intact.has(path) && !isTemporary;
     });
     const [first = ''] = changed[0] ?? [];
-    const folder = changed.reduce((common, [path]) => commonFolder(common, path), dirname(first));
+    const folder = changed.reduce(
+      (common, [path]) => enclosingFolder(common, path),
+      dirname(first),
+    );
     const unsaved =
       changed.length > READ_FIRST_MAX
         ? changed.filter(([path, file]) => !this.isSaved(path, file, folder))
@@ -162,7 +165,7 @@ function missingIn(text: string, secrets: readonly string[]): string[] {
   return missing;
 }
 
-function commonFolder(folder: string, path: string): string {
-  const isCommon = isWithin(path, folder) || dirname(folder) === folder;
-  return isCommon ? folder : commonFolder(dirname(folder), path);
+function enclosingFolder(folder: string, path: string): string {
+  const encloses = isWithin(path, folder) || dirname(folder) === folder;
+  return encloses ? folder : enclosingFolder(dirname(folder), path);
 }

@@ -15,8 +15,8 @@ export class FileTexts {
   private readonly texts = new Map<string, string>();
 
   /**
-   * Returns the start of a file, with line feeds as line ends. It is empty for a binary or irregular
-   * file, and once the call's bound is reached.
+   * Returns the start of a file, with line feeds as line ends. It is empty for a binary or
+   * irregular file, and once the call's bound is reached.
    */
   of(path: string): string {
     return this.texts.getOrInsertComputed(path, () => look(() => this.read(path)) ?? '');
