@@ -69,6 +69,7 @@ export type FileChange =
   | (ChangedPath & { readonly kind: 'edit'; readonly edit: TextEdit; readonly backup: string })
   | (ChangedPath & DeleteOptions & { readonly kind: 'delete'; readonly followsLink: boolean })
   | (ChangedPath & CopyOptions & { readonly kind: 'copy'; readonly source: ChangedPath })
+  | (ChangedPath & { readonly kind: 'folder' })
   | Discard;
 
 export class FileChanges {
@@ -125,6 +126,11 @@ export class FileChanges {
         this.add({ kind: 'copy', source, ...options, ...target });
       }
     }
+  }
+
+  /** Records a new folder, into which a later step can copy files. */
+  createFolder(folder: Text): void {
+    for (const target of this.targetsOf(folder)) this.add({ kind: 'folder', ...target });
   }
 
   discard(discard: Omit<Discard, 'kind'>): void {

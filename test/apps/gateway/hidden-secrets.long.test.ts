@@ -3,12 +3,12 @@
  * way, and the scripted model then tries to overwrite it, with and without the hook. The requests
  * of these sessions also show which fields the clients send, all of which the scan must cover.
  */
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import t, { type Test } from 'tap';
 import { TEXT } from '../../fixtures/gateway/replies.js';
 import { WITHIN_MS } from '../../fixtures/gateway/site.js';
-import { gitHubToken } from '../../fixtures/generated-secrets.js';
+import { gitHubToken, randomText } from '../../fixtures/generated-secrets.js';
 import { ScriptedModel, type Step } from '../../fixtures/hooks/scripted-model.js';
 import { Terminal } from '../../fixtures/hooks/terminal.js';
 import { containing, matches } from '../../fixtures/match.js';
@@ -25,6 +25,8 @@ import {
 } from './fixtures/workstation.js';
 
 const PLACEHOLDER = /\[halos_hidden_[^\]]+\]/;
+/** The part of a placeholder that identifies its secret. */
+const MARKER = /halos_hidden_\w+/;
 const DENIAL = 'the placeholder of a hidden secret';
 const BUSY = /esc to interrupt/i;
 const PRINT_ARGUMENTS = {
@@ -174,6 +176,69 @@ async function testRewrite(t: Test, client: Client, started: Project): Promise<v
   t.equal(readFileSync(file, 'utf8'), before);
 }
 
+/** The model debugs a login, edits `.env` and moves a fixture, all without seeing a secret. */
+async function testHealthyWork(t: Test, client: Client, started: Project): Promise<void> {
+  const { project, git, run, sent } = started;
+  const at = (file: string): string => join(project, file);
+  const password = randomText('current password', 24);
+  const stalePassword = randomText('stale password', 24);
+  const token = gitHubToken('fixture');
+  const fixture = `${JSON.stringify({ token })}\n`;
+  writeFileSync(at('.gitignore'), '.env\n*.tfvars\n');
+  writeFileSync(at('.env'), `DB_PASSWORD=${password}\nPORT=1\n`);
+  writeFileSync(at('database.yaml'), `database:\n  password: ${password}\n`);
+  writeFileSync(at('worker.yaml'), `database:\n  password: ${stalePassword}\n`);
+  writeFileSync(at('login.json'), fixture);
+  await git('add', '.gitignore', 'login.json');
+  await git('commit', '--message', 'Add a fixture');
+  const files = ['.env', 'database.yaml', 'worker.yaml', 'login.json'];
+  const isClaude = client.name === 'claude-code';
+  const edit = { file_path: at('.env'), old_string: 'PORT=1', new_string: 'PORT=1\nDEBUG=1' };
+  const results = await run([
+    ...files.map((file) =>
+      isClaude ? { name: 'Read', input: { file_path: at(file) } } : client.shell(`cat ${file}`),
+    ),
+    isClaude
+      ? { name: 'Edit', input: edit }
+      : patch('*** Update File: .env', '@@', ' PORT=1', '+DEBUG=1'),
+    client.shell('echo REGION=eu >> .env'),
+    client.shell('mkdir fixtures && git mv login.json fixtures/'),
+    client.shell('mv fixtures/login.json fixtures/session.json'),
+  ]);
+  const [inEnv, inDatabase, inWorker] = results.map((result) => MARKER.exec(result)?.[0]);
+  matches(t, results.slice(0, files.length), Array(files.length).fill(PLACEHOLDER));
+  t.equal(inEnv, inDatabase, 'equal passwords have equal placeholders');
+  t.not(inEnv, inWorker, 'the model can see that two passwords differ');
+  t.equal(
+    readFileSync(at('.env'), 'utf8'),
+    `DB_PASSWORD=${password}\nPORT=1\nDEBUG=1\nREGION=eu\n`,
+  );
+  t.equal(readFileSync(at('fixtures/session.json'), 'utf8'), fixture);
+  t.notOk(existsSync(at('login.json')));
+  for (const secret of [password, stalePassword, token]) t.notOk(sent().includes(secret));
+}
+
+/** No rule knows this file's name, so only its content shows that it has a secret. */
+async function testIgnoredFile(t: Test, client: Client, started: Project): Promise<void> {
+  const file = join(started.project, 'terraform.tfvars');
+  const password = randomText('terraform', 24);
+  const textWith = (value: string): string => `region = "eu"\ndb_password = "${value}"\n`;
+  writeFileSync(file, textWith(password));
+  const content = textWith('CHANGE_ME');
+  const lines = content.trimEnd().split('\n');
+  const isClaude = client.name === 'claude-code';
+  const results = await started.run([
+    isClaude ? { name: 'Read', input: { file_path: file } } : client.shell('cat terraform.tfvars'),
+    isClaude
+      ? { name: 'Write', input: { file_path: file, content } }
+      : patch('*** Add File: terraform.tfvars', ...lines.map((line) => `+${line}`)),
+    client.shell("sed -i '/db_password/d' terraform.tfvars"),
+  ]);
+  matches(t, results, [PLACEHOLDER, /remove a secret/, /remove a secret/]);
+  t.equal(readFileSync(file, 'utf8'), textWith(password));
+  t.notOk(started.sent().includes(password));
+}
+
 /** Codex runs no hook for `write_stdin`, so the shell must not open. */
 async function testOpenShell(t: Test, client: Client, started: Project): Promise<void> {
   const file = started.write('shell.txt', 'shell');
@@ -253,6 +318,8 @@ async function testClient(t: Test, client: Client): Promise<void> {
   const steps = {
     'a token is hidden however it enters, and its placeholder is not written': testEveryWay,
     'a file of secrets is not rewritten unasked': testRewrite,
+    'passwords are compared, .env is edited and a fixture is moved': testHealthyWork,
+    'an ignored file of any name does not lose its secret': testIgnoredFile,
     ...(client.name === 'codex'
       ? { 'a bare shell does not open unasked': testOpenShell }
       : { 'a token in a saved permission rule is reported': testSavedRule }),

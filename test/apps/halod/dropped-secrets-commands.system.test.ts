@@ -56,6 +56,7 @@ t.test('a file is replaced by a redirection or a copy', async (t) => {
     cat app.conf >> all.conf && rm app.conf
     mv app.conf other.conf
     mv app.conf fixtures
+    mkdir old && mv app.conf old && mv sample.conf old
     mv sample.conf link
     for name in app.conf same.conf; do mv $name $name.old; done
     rsync -a --exclude app.conf template/ ./
@@ -205,7 +206,8 @@ t.test('a deletion drops the secrets of a file or a tree, but not of build outpu
   project.writeSecret('local/deep/keys.txt', 'dist/main.js', 'node_modules/a/key', 'server.log');
   project.write('build/package.sh', 'make\n');
   project.commit('build');
-  project.writeSecret('build/signing.properties', 'notes.bak');
+  project.write('build/package.sh', 'make all\n');
+  project.writeSecret('build/signing.properties', 'notes.bak', 'bin/deploy.sh');
   project.write('app.conf.bak', settingsWith(SECRET));
   symlinkSync('app.conf', join(project.path, 'link'));
   await project.expect(
@@ -221,6 +223,8 @@ t.test('a deletion drops the secrets of a file or a tree, but not of build outpu
   );
   await project.expect(t, 'deletion app.conf', 'rm app.conf\nmv app.conf a && unlink a');
   await project.expect(t, 'deletion build/signing.properties', 'rm -r build');
+  await project.expect(t, 'deletion bin/deploy.sh', 'rm -r bin');
+  await project.expect(t, 'rewrite dist/main.js', 'sed -i 2d dist/main.js');
   await project.expect(t, 'deletion notes.bak', 'rm notes.bak');
   await project.expect(
     t,

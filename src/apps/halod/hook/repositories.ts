@@ -98,6 +98,12 @@ export class LocalRepositories implements Repositories {
     });
   }
 
+  /** Whether Git tracks any file below the folder. True if in doubt. */
+  tracksFilesIn(repository: string, folder: string): boolean {
+    const name = `:(literal)${relative(repository, folder).replaceAll(sep, '/') || '.'}`;
+    return this.git(repository, ['ls-files', '-z', '--', name]) !== '';
+  }
+
   /**
    * Returns those of the texts that occur in any file of `source`, which is `--cached` or a commit,
    * one per line. They reach Git on its standard input, because other users can list arguments.

@@ -31,6 +31,7 @@ export function addChangesOf(
   const deletion = deletionOf(program, args);
   if (COPIERS.has(program)) addCopies(program, args, changes);
   else if (program === 'find' && findDeletes(args)) addFoundDeletes(args, changes);
+  else if (program === 'mkdir') addFolders(args, changes);
   else if (program === 'truncate') addTruncation(args, changes);
   else if (deletion === undefined) return addFilter(program, args, changes, input);
   else if (program !== 'rmdir') {
@@ -74,6 +75,10 @@ function addTee(
     else changes.redirect(file, input, appends);
   }
   return input;
+}
+
+function addFolders(args: readonly Text[], changes: FileChanges): void {
+  for (const folder of new Arguments(args, '-m --mode').operands) changes.createFolder(folder);
 }
 
 function addTruncation(args: readonly Text[], changes: FileChanges): void {

@@ -29,6 +29,7 @@ const OWN_OPTIONS: Readonly<Record<string, RegExp>> = {
 const RUNNERS = wordSet('pnpm yarn bun');
 const DOPPLER_FILES: Readonly<Record<string, string>> = {
   json: 'doppler.json',
+  'dotnet-json': 'appsettings.json',
   yaml: 'secrets.yaml',
 };
 

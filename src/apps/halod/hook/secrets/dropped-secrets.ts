@@ -8,7 +8,7 @@
 import { basename, dirname, join } from 'node:path';
 import type { FileChange } from '#coding-agents/hooks/file-changes.js';
 import { isWithin } from '#coding-agents/hooks/places.js';
-import type { OwnFormat } from '#secrets/own-formats.js';
+import { ALPHABETS, type OwnFormat } from '#secrets/own-formats.js';
 import { realPathOf, statsOf } from '../disk.js';
 import { LocalRepositories } from '../repositories.js';
 import { FileTexts } from './file-texts.js';
@@ -99,9 +99,17 @@ class Inspection {
         : changed;
     return unsaved
       .map(([path, file]) => ({ path, file, stats: statsOf(path) }))
-      .filter(({ path, stats }) => stats?.isFile() && !this.trees.isGenerated(path, false))
+      .filter(({ path, file, stats }) => stats?.isFile() && !this.isGenerated(path, file))
       .sort((one, other) => (one.stats?.size ?? 0) - (other.stats?.size ?? 0))
       .map(({ path, file }) => [path, file]);
+  }
+
+  /** A file in a folder such as `build` is no output if the model itself writes or edits it. */
+  private isGenerated(path: string, { sources }: PlannedFile): boolean {
+    const isByHand = sources.some((source) => typeof source !== 'string');
+    return isByHand
+      ? this.trees.hasGeneratedName(path, false)
+      : this.trees.isGenerated(path, false);
   }
 
   /** Returns the text of each secret, and for a private key that of each line. */
@@ -109,7 +117,11 @@ class Inspection {
     if (text === '') return [];
     // Most calls change no existing file, and need not load the recognizer.
     const { locateCredentials } = await import('#secrets/credentials.js');
-    const located = locateCredentials(text, this.device.formats).sort((a, b) => a.start - b.start);
+    // A later server can send an alphabet that this release lacks.
+    const formats = this.device.formats.filter(({ alphabet }) =>
+      Object.hasOwn(ALPHABETS, alphabet),
+    );
+    const located = locateCredentials(text, formats).sort((a, b) => a.start - b.start);
     const secrets = located.flatMap(({ start, end }) => {
       const secret = text.slice(start, end);
       return (/\n|\\n/.test(secret) && secret.replace(/\\+[nr]/g, '\n').match(KEY_LINE)) || secret;

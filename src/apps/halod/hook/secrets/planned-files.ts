@@ -35,6 +35,7 @@ type Step<Kind> = Extract<FileChange, { kind: Kind }>;
 export class PlannedFiles {
   /** By real path. */
   readonly files = new Map<string, PlannedFile>();
+  private readonly newFolders = new Set<string>();
 
   constructor(
     private readonly trees: Trees,
@@ -43,6 +44,7 @@ export class PlannedFiles {
 
   apply(change: FileChange): void {
     if (change.kind === 'discard') this.discard(change);
+    else if (change.kind === 'folder') this.newFolders.add(change.path);
     else if (change.kind === 'copy') this.copy(change);
     else if (change.kind === 'delete') this.delete(change);
     else this.write(change);
@@ -76,7 +78,8 @@ export class PlannedFiles {
   }
 
   private copy(change: Step<'copy'>): void {
-    const isIntoFolder = change.isIntoFolder ?? isDirectory(change.path);
+    const isIntoFolder =
+      change.isIntoFolder ?? (this.newFolders.has(change.path) || isDirectory(change.path));
     for (const source of this.matching(change.source.path)) {
       const target = isIntoFolder ? join(change.path, basename(source)) : change.path;
       if (!isDirectory(source)) {

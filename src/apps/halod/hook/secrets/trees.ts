@@ -49,13 +49,19 @@ export class Trees {
 
   /** Whether a build or a tool creates the file or folder again, with any secrets that it has. */
   isGenerated(path: string, isFolder: boolean): boolean {
+    if (this.hasGeneratedName(path, isFolder)) return true;
     const folder = isFolder ? path : dirname(path);
-    const root = this.repositoryOf(folder) ?? this.projects.find((one) => isWithin(path, one));
-    const name = root === undefined ? path : relative(root, path);
-    if (isGenerated(name.replaceAll(sep, '/') + (isFolder ? '/' : ''), 'other')) return true;
+    const root = this.rootOf(folder);
     if (root === undefined) return false;
     const names = relative(root, folder).split(sep);
     return names.some((one, at) => this.isOutputFolder(join(root, ...names.slice(0, at + 1)), one));
+  }
+
+  /** Like `isGenerated`, but only for names that leave no doubt, such as `node_modules`. */
+  hasGeneratedName(path: string, isFolder: boolean): boolean {
+    const root = this.rootOf(isFolder ? path : dirname(path));
+    const name = root === undefined ? path : relative(root, path);
+    return isGenerated(name.replaceAll(sep, '/') + (isFolder ? '/' : ''), 'other');
   }
 
   repositoryOf(folder: string): string | undefined {
@@ -68,6 +74,15 @@ export class Trees {
     if (!isGenerated(`${name}/`, 'ignored')) return false;
     const repository = this.repositoryOf(path);
     if (repository === undefined) return isGenerated(`${name}/`, 'untracked');
-    return this.repositories.savedFiles(repository, path)?.size === 0;
+    if (this.repositories.tracksFilesIn(repository, path)) return false;
+    if (isGenerated(`${name}/`, 'untracked')) return true;
+    // A folder such as `bin` or `tmp` is output only if Git also ignores it.
+    const unsaved = this.repositories.unsaved(repository, [path]);
+    return unsaved?.every(({ kind }) => kind === 'ignored') === true;
+  }
+
+  /** Only the names below a repository or a project can mark a file as generated. */
+  private rootOf(folder: string): string | undefined {
+    return this.repositoryOf(folder) ?? this.projects.find((one) => isWithin(folder, one));
   }
 }
