@@ -20,8 +20,6 @@ export interface Span {
 export interface LocatedCredential extends Credential, Span {
   /** Only its surroundings revealed it, but it is so random that any other occurrence is it too. */
   readonly needsContext?: boolean;
-  /** Only its name revealed it. */
-  readonly isVariable?: boolean;
   /**
    * It can be in a file of any name, so a gateway hides it only if the agent's hook guards files by
    * their content. For other agents, it is reported.

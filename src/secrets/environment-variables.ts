@@ -15,7 +15,7 @@ const TRANSIENT =
   /(?:^|_)(?:ACTIVATION|CONTINUATION|CSRF|IDEMPOTENCY|IPC_AUTH|MESSAGING|NEXT|PAGE|XSRF)_TOKEN$/;
 /** Spaces around `=` occur in programs, in which only a quoted value is not an expression. */
 const SEPARATOR = /^(?:(?:=|: +|\\*["']: ?)(?:\\*["'])?| = \\*["'])$/;
-const BARE_VALUE = /^(?:base64:)?[\w.+/=~!@#%^*$?&-]+[)\]]*$/;
+const BARE_VALUE = /^(?:base64:)?[\w.+/=~!@#%^*$?&-]+[,;)\]]*$/;
 
 /** `separator` is all that stands between the name and the value, including an opening quote. */
 export function isEnvironmentVariable(

@@ -91,7 +91,6 @@ function secretAt(
     start,
     end,
     needsContext: secret.origin === 'random',
-    isVariable: true,
     needsContentGuard: !isEverywhere,
   };
 }

@@ -1,6 +1,7 @@
 /**
  * The places in which files and tools put a secret. Every repetition in a pattern is bounded, and
- * no pattern has a capturing group. Letter case is ignored.
+ * no pattern has a capturing group. The regex compiler copies a group that repeats up to three
+ * times, which slows the hook's start, so the bounds are higher.
  */
 
 /** Inside a JSON string, a quote has backslashes. */
@@ -18,7 +19,7 @@ const LINE_PREFIX = `(?:${[
 ].join('|')})`;
 const LINE_BREAK = String.raw`(?:\r?\n|(?:\\{1,4}r)?\\{1,4}n)${LINE_PREFIX}?`;
 const NEXT_LINE = `${LINE_BREAK}${GAP}`;
-const BLANK = `${SPACE}{0,2}(?:${NEXT_LINE})?`;
+const BLANK = `${SPACE}{0,4}(?:${NEXT_LINE})?`;
 const NAME_END = String.raw`(?:${QUOTE})?\]?`;
 const BEFORE_LITERAL = String.raw`(?:[bru@]|\[\]byte\()?(?=${QUOTE})`;
 /** A field that can stand between a name and its value. */
@@ -26,10 +27,10 @@ const OTHER_FIELD =
   String.raw`(?:${QUOTE})?(?:type|sensitive|description)\b` +
   String.raw`(?:[^\r\n\\{},]|\\{1,7}"){1,160},?${BLANK}`;
 
-/** What stands between a name and its value. The first shape that matches applies. */
+/** What stands between a name and its value, in any letter case. The first match applies. */
 export const NAMED_SHAPES: readonly string[] = [
   // A field after the name, as in Kubernetes, Terraform's output and XML attributes.
-  `${NAME_END}(?:,|:? ?\\{|:)?${BLANK}(?:${OTHER_FIELD}){0,3}` +
+  `${NAME_END}(?:,|:? ?\\{|:)?${BLANK}(?:${OTHER_FIELD}){0,4}` +
     `(?:${QUOTE})?(?:(?:parameter)?value|default)(?:${QUOTE})?${GAP}[:=]${GAP}`,
   // An element after the name's own, as in a property list.
   `</(?:name|key)>${BLANK}<(?:value|string)>`,
@@ -66,7 +67,7 @@ export const SCHEME = '(?:Bearer|Basic|Token|ApiKey|Api-Key|Key|Bot|SSWS|Splunk)
 
 export interface PositionalShape {
   readonly kind: string;
-  /** What precedes the value. Its last characters are those that `POSITION_SIGN` matches. */
+  /** What precedes the value. `POSITION_SIGN` must match its end. */
   readonly before: string;
 }
 
