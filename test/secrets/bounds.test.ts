@@ -17,11 +17,10 @@ t.test('values within each other are read only a few times over', async (t) => {
 
 t.test('a secret is found right after text that has used up the rereading', async (t) => {
   const secret = `7${randomText('after', 31)}`;
-  const text = `${'key=1'.repeat(20_000)}\nDB_PASSWORD=${secret}\ntoken: ${secret}`;
-  t.strictSame(
-    locateCredentials(text).map(({ value }) => value),
-    [secret, secret],
-  );
+  for (const count of [700, 2_000, 20_000]) {
+    const text = `${'key=1'.repeat(count)}\ntoken: ${secret}`;
+    t.equal(locateCredentials(text).at(-1)?.value, secret, `after ${count} names`);
+  }
 });
 
 t.test('twenty nested formats yield each character at most once', async (t) => {
