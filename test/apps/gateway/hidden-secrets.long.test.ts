@@ -28,6 +28,7 @@ const PLACEHOLDER = /\[halos_hidden_[^\]]+\]/;
 /** The part of a placeholder that identifies its secret. */
 const MARKER = /halos_hidden_\w+/;
 const DENIAL = 'the placeholder of a hidden secret';
+const NOTICE = 'hidden from the model';
 const BUSY = /esc to interrupt/i;
 const PRINT_ARGUMENTS = {
   'claude-code': ['--permission-mode', 'acceptEdits', '--allowedTools', 'Bash', '--print'],
@@ -114,8 +115,6 @@ async function testEveryWay(t: Test, client: Client, started: Project): Promise<
     steps.push(client.shell('sleep 1; cat background.out'));
   }
   await run(steps, `${line('pasted')} ${isClaude ? '@attached.txt' : ''}`);
-  // A prompt waits only briefly for its notices, so this one fetches them for the terminal's.
-  await run([]);
 
   write('typed.txt', 'typed');
   const terminal = new Terminal(project, setup.environment);
@@ -128,8 +127,17 @@ async function testEveryWay(t: Test, client: Client, started: Project): Promise<
   await terminal.paste(model.task([]).prompt);
   await terminal.press('Enter');
   await eventually(() => sent().includes('way-typed'), WITHIN_MS, 'the command’s output');
-  const screen = await terminal.waitFor((text) => text.includes('Halos hid'), WITHIN_MS);
-  matches(t, screen, containing('Halos hid a secret'), 'the user is told');
+  // A prompt waits only briefly for its session's notices, so a later prompt may show them.
+  const isTold = async (): Promise<boolean> => {
+    const screen = await terminal.waitFor((text) => !BUSY.test(text), WITHIN_MS);
+    if (screen.includes(NOTICE)) return true;
+    const { prompt } = model.task([]);
+    await terminal.paste(prompt);
+    await terminal.press('Enter');
+    await eventually(() => sent().includes(prompt), WITHIN_MS, 'the next prompt');
+    return false;
+  };
+  await eventually(isTold, 3 * WITHIN_MS, 'the notice to the user');
 
   for (const way of ways) t.ok(sent().includes(`way-${way}=[halos_hidden_`), `${way} is hidden`);
   t.notOk(sent().includes('ghp_'), 'the provider never saw a token');
@@ -288,7 +296,7 @@ async function testWithoutHook(t: Test, client: Client, started: Project): Promi
   await expectFinding(t, client, started, []);
 }
 
-/** In auto mode, Claude Code sends the saved rules to the provider, which needs them unchanged. */
+/** In auto mode, Claude Code sends the saved rules to the provider. */
 async function testSavedRule(t: Test, client: Client, started: Project): Promise<void> {
   const { setup, project, model } = started;
   const token = gitHubToken('rule');
@@ -298,9 +306,12 @@ async function testSavedRule(t: Test, client: Client, started: Project): Promise
   writeFileSync(join(project, '.claude/settings.local.json'), settings);
   const args = ['--permission-mode', 'auto', '--print', model.task([]).prompt];
   matches(t, await setup.spawn(client.program, args, {}, project), { code: 0 });
-  matches(t, JSON.stringify(setup.provider.last.json.safeguards), containing(token));
-  const isReported = async () => (await setup.admin('GET', '/secret-findings')).items.length === 1;
-  await eventually(isReported, WITHIN_MS, 'the finding');
+  matches(
+    t,
+    JSON.stringify(setup.provider.last.json.safeguards),
+    /Bash\(echo \[halos_hidden_\w+\]\)/,
+  );
+  t.notOk(started.sent().includes(token));
 }
 
 async function testFields(t: Test, _client: Client, { setup }: Project): Promise<void> {
@@ -322,7 +333,7 @@ async function testClient(t: Test, client: Client): Promise<void> {
     'an ignored file of any name does not lose its secret': testIgnoredFile,
     ...(client.name === 'codex'
       ? { 'a bare shell does not open unasked': testOpenShell }
-      : { 'a token in a saved permission rule is reported': testSavedRule }),
+      : { 'a token in a saved permission rule is hidden': testSavedRule }),
     'a session without the hook gets no placeholders, and has a finding': testWithoutHook,
     'every field of these requests is scanned or excused': testFields,
   };

@@ -1,8 +1,16 @@
 /** Hook calls while the last release runs on the same database. */
 
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import t from 'tap';
+import { newTokenKeyPem } from '#actors/agents/options.js';
 import { bodyOf } from '#apps/halod/hook/event.js';
+import {
+  GUARD_VERSION,
+  GUARD_VERSION_PARAMETERS,
+} from '#coding-agents/hooks/secret-placeholder.js';
+import { unverifiedClaim } from '#coding-agents/token-claims.js';
+import { PUBLIC_URL } from '../../fixtures/agents/site.js';
 import { STARTER, writeFiles } from '../../fixtures/hooks/starter.js';
 import { keepAlive } from '../../fixtures/keep-alive.js';
 import { matches } from '../../fixtures/match.js';
@@ -24,12 +32,23 @@ testWithRelease(
       'halos.yaml': 'principals: [{type: Agent, id: codex, owner: {user: ann}}]',
       'workloads.yaml': 'personal: [{agent: codex, scope: [], audiences: [tools]}]',
     });
-    const options = ['--policy-dir', policy];
+    const keyFile = join(newInstallation().directory, 'token-key.pem');
+    writeFileSync(keyFile, newTokenKeyPem());
+    const signing = ['--token-key-file', keyFile, '--public-url', PUBLIC_URL];
+    const options = ['--policy-dir', policy, ...signing];
     const cluster = await startReplicas(1, options);
     const current = cluster.servers[0]!;
     const old = await HaloServer.start(cluster.installation, cluster.storage(), options, program);
     t.teardown(() => old.stop('SIGKILL').then(() => cluster.stop()));
     const { id: device, credential: token } = await old.enroll('ann');
+    const guardVersionFrom = async (server: HaloServer): Promise<unknown> => {
+      const query = new URLSearchParams({ guard: '0123abcd', ...GUARD_VERSION_PARAMETERS });
+      const sent = { token, body: { agent: 'codex' } };
+      const { json } = await server.call('POST', `/api/v1/agent-credentials?${query}`, sent);
+      return unverifiedClaim(json.access_token, 'guardVersion');
+    };
+    t.equal(await guardVersionFrom(old), 2, 'it declares only the guard that it enforces');
+    t.equal(await guardVersionFrom(current), GUARD_VERSION);
     const command = 'tofu apply';
     const source = {
       client: 'codex',
