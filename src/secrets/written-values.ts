@@ -67,7 +67,6 @@ const OPENER_DISTANCE_MAX = 200;
 /** Reads the values of one text, from its start to its end. */
 export class ValueReader {
   private readLength = 0;
-  private readEnd = 0;
 
   constructor(readonly text: string) {}
 
@@ -76,9 +75,8 @@ export class ValueReader {
    * `delimiter` is the character before the value's name.
    */
   read(at: number, delimiter = ''): WrittenValue | undefined {
-    const isRereading = at < this.readEnd;
-    const isOverspent = this.readLength > READS_PER_CHARACTER_MAX * (at + LENGTH_MAX);
-    if (isRereading && isOverspent) return undefined;
+    // The allowance grows faster than a reading uses it, so only values within others are skipped.
+    if (this.readLength > READS_PER_CHARACTER_MAX * (at + LENGTH_MAX)) return undefined;
     const [opening = '', quote] = matchAt(this.text, at, OPENING) ?? [];
     const start = at + opening.length;
     const end = quote === undefined ? this.bareEnd(start, delimiter) : this.quotedEnd(start, quote);
@@ -120,7 +118,6 @@ export class ValueReader {
   private skip(at: number, pattern: RegExp): number {
     const end = endOfMatch(this.text, at, pattern) ?? at;
     this.readLength += end - at;
-    this.readEnd = Math.max(this.readEnd, end);
     return end;
   }
 }
