@@ -1,13 +1,14 @@
 /**
- * A secret's *fingerprint* is a hash under a key that only servers and gateways have. It tells
- * secrets apart in placeholders, and identifies the values that were marked as harmless.
+ * A secret's *fingerprint* is a hash under a key that only servers and gateways have. It identifies
+ * the values that were marked as harmless.
  */
 import { createHmac, hash } from 'node:crypto';
 
 /** The fingerprints under which one value can be marked as harmless. */
 export interface Fingerprints {
-  /** It differs between owners, so that nobody can test a guess of another user's password. */
+  /** For the calls of the value's owner. */
   readonly own: string;
+  /** For everyone's calls. */
   readonly shared: string;
 }
 

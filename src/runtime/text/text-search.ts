@@ -1,15 +1,14 @@
 /**
  * Searches texts for many strings at once, in a time that does not depend on their number.
  *
- * Each string is known by its *anchor*, its last characters. The search samples four characters at
+ * Each string is known by its *anchor*, its last characters. The search samples a few characters at
  * steps that are just short enough to fall within every anchor, so it skips most of a text.
  */
 
 /** Shorter strings are ignored, because they would leave the search nothing to skip. */
 const SEARCHED_LENGTH_MIN = 6;
-const SAMPLE_LENGTH = 4;
-/** With this length, the possible positions of a sample in an anchor fit into 16 bits. */
-const ANCHOR_LENGTH_MAX = 19;
+/** A sample is half an anchor. Four characters would not tell many hexadecimal strings apart. */
+const ANCHOR_LENGTH_MAX = 16;
 const SLOTS_PER_SAMPLE = 32;
 const TABLE_BITS_MAX = 22;
 /** Bounds the comparisons with contrived strings, such as thousands that share an anchor. */
@@ -21,6 +20,8 @@ export class TextSearch {
   /** By the hash of a sample, a bit for each position at which an anchor has such a sample. */
   private readonly positions: Uint16Array;
   private readonly anchorLength: number;
+  private readonly sampleLength: number;
+  private readonly step: number;
   private readonly shift: number;
   private comparisonsLeft = COMPARED_MIN;
 
@@ -31,6 +32,8 @@ export class TextSearch {
       ANCHOR_LENGTH_MAX,
     );
     this.anchorLength = anchorLength;
+    this.sampleLength = Math.ceil(anchorLength / 2);
+    this.step = anchorLength - this.sampleLength + 1;
     const slots = SLOTS_PER_SAMPLE * this.step * (searched.length + 1);
     const bits = Math.min(Math.ceil(Math.log2(slots)), TABLE_BITS_MAX);
     this.positions = new Uint16Array(2 ** bits);
@@ -53,18 +56,14 @@ export class TextSearch {
   /** Calls `visit` for each occurrence, in no particular order. Occurrences can overlap. */
   find(text: string, visit: (string: string, start: number) => void): void {
     if (this.byAnchor.size === 0 || !this.isComplete) return;
-    const { step, positions } = this;
+    const { step, positions, sampleLength } = this;
     this.comparisonsLeft += COMPARED_PER_CHARACTER * text.length;
-    for (let at = step - 1; at + SAMPLE_LENGTH <= text.length; at += step) {
+    for (let at = step - 1; at + sampleLength <= text.length; at += step) {
       let bits = positions[this.slotAt(text, at)] as number;
       for (let start = at; bits !== 0; start -= 1, bits >>>= 1) {
         if ((bits & 1) === 1 && !this.compare(text, start, visit)) return;
       }
     }
-  }
-
-  private get step(): number {
-    return this.anchorLength - SAMPLE_LENGTH + 1;
   }
 
   /** Visits the strings whose anchor begins at `anchorStart`. Returns whether to continue. */
@@ -83,11 +82,10 @@ export class TextSearch {
   }
 
   private slotAt(text: string, at: number): number {
-    const sample =
-      text.charCodeAt(at) ^
-      (text.charCodeAt(at + 1) << 8) ^
-      (text.charCodeAt(at + 2) << 16) ^
-      (text.charCodeAt(at + 3) << 24);
-    return Math.imul(sample, 0x9e3779b1) >>> this.shift;
+    let hash = 0;
+    for (let next = at; next < at + this.sampleLength; next += 1) {
+      hash = Math.imul(hash + text.charCodeAt(next), 0x9e3779b1);
+    }
+    return hash >>> this.shift;
   }
 }

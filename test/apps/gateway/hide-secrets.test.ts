@@ -252,11 +252,13 @@ t.test('a file of many variables does not let a later password through', async (
 });
 
 t.test('a long list is replaced whole, and grows little', async (t) => {
-  const text = Array.from({ length: 2_000 }, (_, at) => gitHubToken(`${at}`)).join('\n');
+  const text = Array.from({ length: 3_000 }, (_, at) => gitHubToken(`${at}`)).join('\n');
   const { bytes, secrets } = hide({ input: text });
   t.notOk(bytes.includes('ghp_'));
   t.ok(bytes.length < text.length);
   t.equal(secrets.length, 101);
+  const leaked = hide({ input: text, metadata: { user_id: TOKEN } }).secrets;
+  t.equal(leaked.filter((one) => !one.hidden).length, 1, 'a leak after it is still reported');
 });
 
 t.test('equal secrets have equal placeholders, and different ones differ', async (t) => {

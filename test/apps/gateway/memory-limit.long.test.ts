@@ -14,6 +14,7 @@ import { eventually } from '#test/fixtures/programs/halo-server.js';
 import { TAG } from './fixtures/hiding.js';
 
 const MIB = 1024 * 1024;
+const LIMIT_BYTES = 1024 * MIB;
 const COUNT = 100_000;
 /** A caller's share is 256 MiB. */
 const FLOOD_BYTES = 320 * MIB;
@@ -53,7 +54,13 @@ if (requirePrograms(t, 'prlimit')) {
   );
   t.teardown(() => gateway.stop('SIGKILL'));
   await gateway.ready();
-  execFileSync('prlimit', ['--pid', `${gateway.pid}`, `--data=${1024 * MIB}`]);
+  const bytesOf = (field: string): number => {
+    const status = readFileSync(`/proc/${gateway.pid}/status`, 'utf8');
+    return 1024 * Number(new RegExp(`${field}:\\s+(\\d+)`).exec(status)?.[1]);
+  };
+  // This limit also counts the address space that V8 reserves at startup, and never touches.
+  const limit = LIMIT_BYTES + bytesOf('VmData') - bytesOf('VmRSS');
+  execFileSync('prlimit', ['--pid', `${gateway.pid}`, `--data=${limit}`]);
 
   const [flooding, other] = [await site.device(), await site.device()];
   const sent = { token: flooding.credential, body: { agent: 'claude-code', audiences } };
@@ -83,7 +90,7 @@ if (requirePrograms(t, 'prlimit')) {
         t.ok(waiting.length > 0, 'the rest is forwarded');
         for (const response of waiting.splice(0)) finish(response);
         await Promise.all(calls);
-        t.comment(/VmHWM:.*/.exec(readFileSync(`/proc/${gateway.pid}/status`, 'utf8'))?.[0]);
+        t.ok(bytesOf('VmHWM') < LIMIT_BYTES, `its peak is ${bytesOf('VmHWM') >> 20} MiB`);
       });
     }
   }

@@ -41,11 +41,14 @@ export class Fingerprints {
     });
   }
 
-  /** Returns the ID in the placeholder of a secret. */
+  /**
+   * Returns the ID in a secret's placeholder. It is one keyed hash rather than a fingerprint, which
+   * takes several times as long. Its owner is a part, so no other user can test a guess against it.
+   */
   idOf(owner: string, secret: string): string {
     // Until a server provides the key, the gateway's token is a secret that its processes share.
     const key = this.synced?.key ?? `fingerprints ${this.calls.token.last}`;
-    return fingerprintOf(key, owner, digestOf(secret)).slice(0, ID_LENGTH);
+    return digestOf(`${key} ${owner} ${secret}`).slice(0, ID_LENGTH);
   }
 
   isHarmless(owner: string, value: string): boolean {

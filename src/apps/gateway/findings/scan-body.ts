@@ -23,6 +23,11 @@ export const TEXT_LENGTH_MAX = 8 * 1024 * 1024;
  * How many placeholders in one text explain themselves. The rest are short, to limit its growth.
  */
 const EXPLAINED_MAX = 10;
+/**
+ * The most secrets that are followed through a call. Further ones are hidden wherever they are
+ * recognized, but cost no search and no finding.
+ */
+const FOLLOWED_MAX = 2_000;
 /** A private key is searched for by a part of its second line, because keys begin alike. */
 const KEY_PART_LENGTH = 40;
 
@@ -142,8 +147,6 @@ class BodyScan {
   edits(): StringEdit[] {
     const { hiding } = this.options;
     if (hiding === undefined) return [];
-    const ids = new Map<string, string>();
-    const idOf = (secret: string): string => ids.getOrInsertComputed(secret, hiding.idOf);
     return [...this.spans].flatMap(([index, all]) => {
       const input = this.inputs[index] as Input;
       const spans = joined(all.filter(({ secret }) => secret.author !== 'model'));
@@ -152,7 +155,7 @@ class BodyScan {
       const replacements = spans.map(({ secret, start, end }, at): Replacement => {
         const written = input.text.slice(start, end);
         // Tools put line numbers and escapes between a key's lines, which must not change its ID.
-        const id = idOf(isPrivateKey(written) ? secret.value : written);
+        const id = hiding.idOf(isPrivateKey(written) ? secret.value : written);
         const toText = at < explainedMax ? placeholderOf : shortPlaceholderOf;
         return { start, end, text: toText(id, hiding.tag) };
       });
@@ -186,20 +189,30 @@ class BodyScan {
 
   private note(found: LocatedCredential, input: Input, index: number): void {
     const { start, end, needsContext, needsContentGuard } = found;
-    const secret = this.secretOf(found, input, index);
-    if (secret === undefined) return;
     const { hiding } = this.options;
     const isGuarded = hiding !== undefined && (hiding.guardsByContent || !needsContentGuard);
+    const isReplaced = isGuarded && !input.isUnchanged;
+    // The limit leaves capacity for secrets that leak, whose findings matter most.
+    const followedMax = isReplaced ? FOLLOWED_MAX : FOLLOWED_MAX + CALL_FINDINGS_MAX;
+    const secret = this.secretOf(found, input, index, this.secrets.size < followedMax);
+    if (secret === undefined) return;
     if (isGuarded && needsContext) secret.recursFrom = Math.min(secret.recursFrom, index);
-    if (isGuarded && !input.isUnchanged) this.addSpan(index, { secret, start, end });
+    if (isReplaced) this.addSpan(index, { secret, start, end });
     else secret.staysIn ??= input;
   }
 
   /** Returns the secret of an occurrence, or undefined if its value was marked as harmless. */
-  private secretOf(found: LocatedCredential, input: Input, index: number): Secret | undefined {
+  private secretOf(
+    found: LocatedCredential,
+    input: Input,
+    index: number,
+    isFollowed: boolean,
+  ): Secret | undefined {
     const { kind, value, start, end } = found;
     const known = this.secrets.get(value);
     if (known !== undefined || this.harmless.has(value)) return known;
+    const secret = { kind, value, recognizedAt: index, recursFrom: Infinity };
+    if (!isFollowed) return secret;
     if (this.options.isHarmless?.(value)) {
       this.harmless.add(value);
       return undefined;
@@ -208,7 +221,6 @@ class BodyScan {
     const forms = isPrivateKey(written)
       ? [value.slice(-KEY_PART_LENGTH)]
       : [...new Set([value, written])];
-    const secret = { kind, value, recognizedAt: index, recursFrom: Infinity };
     this.secrets.set(value, secret);
     for (const form of forms) this.byForm.getOrInsertComputed(form, () => []).push(secret);
     return secret;

@@ -25,6 +25,7 @@ import { clientSession } from '../http/client-session.js';
 import { adapterOf } from '../http/coding-agents.js';
 import { presentedBy } from '../http/headers.js';
 import type { Handler } from '../http/listener.js';
+import { ParseTurns } from '../http/parse-turns.js';
 import { isAllowed, modelRejection } from './allowed-models.js';
 import { reportCall } from './call-report.js';
 import type {
@@ -54,9 +55,11 @@ import type { ModelRoutesOptions } from './route-options.js';
 
 export class ModelRoutes {
   private readonly forwarder: Forwarder;
+  private readonly turns: ParseTurns;
 
   constructor(private readonly options: ModelRoutesOptions) {
     this.forwarder = new Forwarder(options);
+    this.turns = new ParseTurns(options.clock);
   }
 
   routes(): [string, Handler][] {
@@ -133,6 +136,8 @@ export class ModelRoutes {
   private async readBody(call: AuthenticatedCall): Promise<CallBody | undefined> {
     const { buffers, limits } = this.options;
     const bytes = await buffers.read(call.request, call.response, call.pass, limits.modelBodyBytes);
+    const turn = bytes && this.turns.wait(call.pass.owner);
+    if (turn !== undefined) await turn;
     return bytes && new CallBody(bytes);
   }
 
