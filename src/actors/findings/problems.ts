@@ -13,7 +13,7 @@ export const findingProblems = problems({
     title: 'The value cannot be marked yet',
     meaning: 'Halos has no fingerprint of this value, so gateways could not recognize it.',
     usualCause:
-      'No gateway has reported it since an upgrade or a key rotation. Have the agent read it again.',
+      'It was last reported before an upgrade or a key rotation. Have the agent read it again.',
   },
   too_many_harmless_values: {
     status: 409,

@@ -3,7 +3,7 @@ import { array, enums, integer, object, refine, size, string } from 'superstruct
 import type { SettingsFile } from '#policy/files/settings-file.js';
 import { ALPHABETS, type OwnFormat } from '#secrets/own-formats.js';
 
-/** Each format costs one more search of every text. */
+/** Every admission's response carries the formats. */
 const FORMATS_MAX = 20;
 /** A shorter value occurs in ordinary text, and is no strong secret. */
 const LENGTH_MIN = 16;

@@ -113,7 +113,8 @@ onEachBackend(
     const { version } = await findings.createFingerprintKey('key');
     await Promise.all([note(one, 'ann', 'a', [OLD_KEY], true), note(one, 'bob', 'b')]);
     const page = { after: '', limit: 9 };
-    const [[own], [ofBob]] = [await findings.listHidden(page), await list(one)];
+    const [own] = await findings.listHidden(page);
+    const [ofBob] = await list(one);
     const pathOf = (finding: any, end: string) => `/api/v1/secret-findings/${finding.id}/${end}`;
     const close = async (finding: any, everyone?: boolean) =>
       (await send(secret, 'POST', pathOf(finding, 'close'), { resolution: 'harmless', everyone }))

@@ -39,4 +39,38 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
     t.equal(await admin.page.getByText('GitHub token').count(), 0);
     await admin.close();
   });
+
+  t.test(
+    'a user marks a hidden value as harmless, and an administrator for everyone',
+    async (t) => {
+      const server = await startConsoleServer(t);
+      const { token } = await server.createGateway('one');
+      const origin = { user: 'bob', tool: 'Read', place: '<b>fixture.js', provider: 'openai' };
+      const body = { ...origin, kind: 'npm token', hidden: true, digest: 'a'.repeat(64) };
+      const report = () => server.call('POST', '/api/v1/secret-findings', { token, body });
+      const confirm = async ({ page }: ConsoleTab, name: string, scope?: string) => {
+        await page.getByRole('button', { name }).click();
+        if (scope !== undefined) await page.getByLabel('Harmless in').selectOption(scope);
+        await page.getByRole('dialog').getByRole('button', { name }).click();
+        await page.getByRole('button', { name: 'Done' }).click();
+      };
+      await report();
+      const own = await ConsoleTab.signIn(chromium, server, 'bob', 'staff');
+      await own.load('/me?tab=secrets');
+      await own.sees('<b>fixture.js');
+      await confirm(own, 'Mark as harmless');
+      await own.sees('This user’s calls');
+      await confirm(own, 'Remove mark');
+
+      await report();
+      const admin = await ConsoleTab.signIn(chromium, server, 'olga', 'ops');
+      await admin.load('/findings');
+      await confirm(admin, 'Mark as harmless', 'everyone');
+      await admin.close();
+      await own.load('/me?tab=secrets');
+      await own.sees('Everyone’s calls');
+      t.equal(await own.page.getByRole('button', { name: 'Remove mark' }).count(), 0);
+      await own.close();
+    },
+  );
 }

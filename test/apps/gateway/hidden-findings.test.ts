@@ -4,7 +4,7 @@ import t from 'tap';
 import { PATHS, requestFor } from '#test/fixtures/gateway/client.js';
 import { GatewaySite, WITHIN_MS } from '#test/fixtures/gateway/site.js';
 import { StandIn } from '#test/fixtures/gateway/stand-in.js';
-import { gitHubToken } from '#test/fixtures/generated-secrets.js';
+import { gitHubToken, randomText } from '#test/fixtures/generated-secrets.js';
 import { matches } from '#test/fixtures/match.js';
 import { eventually } from '#test/fixtures/programs/halo-server.js';
 import { InterceptingProxy } from '#test/fixtures/releases/intercepting-proxy.js';
@@ -51,6 +51,7 @@ async function engineer() {
   const partlyGuarded = await tokenWith(`?guard=${TAG}`);
   return {
     guarded,
+    guardedByContent: await tokenWith(`?guard=${TAG}&guard_version=2&guard_version_max=3`),
     partlyGuarded,
     unguarded: await tokenWith(''),
     credential,
@@ -184,7 +185,8 @@ t.test('a compressed body is not forwarded unread', async (t) => {
 
 t.test('a placeholder tells secrets apart, and differs between users', async (t) => {
   const gateway = await site.gateway(t, { config });
-  const [ann, bob] = [await engineer(), await engineer()];
+  const ann = await engineer();
+  const bob = await engineer();
   const seen = async ({ guarded }: typeof ann, name: string) => {
     await gateway.call(guarded, withSecret(gitHubToken(name)));
     return provider.last.json.messages[0].content;
@@ -223,7 +225,8 @@ t.test('a session gets one line about its own secrets, with their file', async (
   matches(t, await notices('hiding'), [
     { session: 'hiding', text: `${start} were hidden from the model. No rotation is needed:` },
   ]);
-  const text = `${start} reached the model provider anthropic. Rotate them, then close the findings:`;
+  const advice = 'Rotate them, then close the findings:';
+  const text = `${start} reached the model provider anthropic. ${advice}`;
   matches(t, await notices('leaking'), [{ session: 'leaking', text }]);
   t.strictSame(await notices('another'), []);
   matches(t, await notices(), [{ text }], 'the status lists every leak');
@@ -231,7 +234,8 @@ t.test('a session gets one line about its own secrets, with their file', async (
 
 t.test('a value marked as harmless is neither hidden nor reported, until unmarked', async (t) => {
   const gateway = await site.gateway(t, { config });
-  const [ann, bob] = [await engineer(), await engineer()];
+  const ann = await engineer();
+  const bob = await engineer();
   const fixture = gitHubToken('fixture');
   const isSentBy = async (token: string) => {
     await gateway.call(token, withSecret(fixture));
@@ -298,4 +302,18 @@ t.test('no model sees a placeholder before the server knows its session', async 
     isReported ||= isReport(call) && moment === 'after';
   };
   await eventually(() => isReported, WITHIN_MS, 'the report, without another call');
+});
+
+t.test('a hook that guards by name gets the wider kinds reported instead of hidden', async (t) => {
+  const gateway = await site.gateway(t, { config });
+  const line = `db_password = "a1${randomText('tfvars', 22)}"`;
+  const sent = withSecret(`${line}\n${gitHubToken('narrow')}`);
+  const byContent = await engineer();
+  await gateway.call(byContent.guardedByContent, sent);
+  t.equal(received(), `Use db_password = "${HIDDEN}"\n${HIDDEN}`);
+  const byName = await engineer();
+  await gateway.call(byName.guarded, sent);
+  t.equal(received(), `Use ${line}\n${HIDDEN}`);
+  await byName.until('open');
+  matches(t, await byName.list('open'), [{ kind: /password/ }]);
 });

@@ -5,6 +5,7 @@ import * as fc from 'fast-check';
 import t from 'tap';
 import { scanBody } from '#apps/gateway/findings/scan-body.js';
 import { JsonObject } from '#apps/gateway/http/json-object.js';
+import { secretCorpus } from '#load/data/secret-corpus.js';
 import type { OwnFormat } from '#secrets/own-formats.js';
 import { gitHubToken, randomText } from '../../fixtures/generated-secrets.js';
 import { matches } from '../../fixtures/match.js';
@@ -347,7 +348,7 @@ t.test('each of a thousand passwords is hidden where it recurs', async (t) => {
 
 t.test('a finding names the file or the command, without its other arguments', async (t) => {
   for (const [input, place] of [
-    [{ file_path: '/home/ann/shop/größe.env' }, 'shop/größe.env'],
+    [{ file_path: '/srv/shop/größe.env' }, 'shop/größe.env'],
     [{ filePath: 'C:\\Users\\ann\\shop\\.env' }, 'shop/.env'],
     [{ command: 'cd /srv/shop && sed -n 1,20p config/app.yaml' }, 'sed … config/app.yaml'],
     [{ cmd: 'kubectl get secret shop -o yaml' }, 'kubectl get secret …'],
@@ -362,4 +363,32 @@ t.test('a finding names the file or the command, without its other arguments', a
       t.equal(hide({ input: [call, result] }).secrets[0]?.place, place);
     }
   }
+});
+
+t.test('in any mix of the corpus, no byte outside a secret changes', async (t) => {
+  const filler = fc.string({ unit: fc.constantFrom('"', '\\', 'é', '→', '😀', '{', ' ') });
+  const picks = fc.array(fc.tuple(fc.nat(), filler), { minLength: 1, maxLength: 12 });
+  const property = fc.property(fc.nat(299), picks, (seed, chosen) => {
+    const corpus = secretCorpus(`s${seed}`);
+    const turns = chosen.map(([at, before]) => ({ before, ...corpus[at % corpus.length]! }));
+    const messages = turns.map(({ before, text }) => ({
+      role: 'tool',
+      content: `${before}\n${text}`,
+    }));
+    const sent = JSON.parse(`${hide({ messages }).bytes}`).messages;
+    for (const [at, { before, text, secrets }] of turns.entries()) {
+      const kept = sent[at].content.split(PLACEHOLDER).map(RegExp.escape);
+      const { indices } = new RegExp(`^${kept.join('([^]+?)')}$`, 'd').exec(`${before}\n${text}`)!;
+      for (const [start, end] of indices!.slice(1) as number[][]) {
+        const [from, to] = [start!, end!].map((index) => index - before.length - 1);
+        // The corpus marks only the random part of a value, but these prefixes belong to it too.
+        const [prefix] = /^(?:neo4j\/|django-insecure-)?/.exec(text.slice(from))!;
+        if (!secrets.some((one) => one.start <= from! + prefix.length && to! <= one.end)) {
+          throw new Error(`This is no secret: ${text.slice(from, to)}`);
+        }
+      }
+    }
+  });
+  await fc.assert(property, { numRuns: 100 });
+  t.pass('and the body stays valid JSON');
 });

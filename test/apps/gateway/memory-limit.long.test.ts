@@ -1,5 +1,4 @@
 /** A gateway process whose memory the kernel limits to 1 GiB, as its Helm chart does. */
-import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { createServer, type ServerResponse } from 'node:http';
@@ -10,6 +9,7 @@ import { bodyFor } from '#test/fixtures/gateway/replies.js';
 import { GatewaySite, spawnPatientGateway } from '#test/fixtures/gateway/site.js';
 import { gitHubToken } from '#test/fixtures/generated-secrets.js';
 import { requirePrograms } from '#test/fixtures/installed.js';
+import { runSync } from '#test/fixtures/programs/child.js';
 import { eventually } from '#test/fixtures/programs/halo-server.js';
 import { TAG } from './fixtures/hiding.js';
 
@@ -60,9 +60,11 @@ if (requirePrograms(t, 'prlimit')) {
   };
   // This limit also counts the address space that V8 reserves at startup, and never touches.
   const limit = LIMIT_BYTES + bytesOf('VmData') - bytesOf('VmRSS');
-  execFileSync('prlimit', ['--pid', `${gateway.pid}`, `--data=${limit}`]);
+  const { code } = runSync('prlimit', ['--pid', `${gateway.pid}`, `--data=${limit}`]);
+  if (code !== 0) throw new Error('The memory limit could not be set.');
 
-  const [flooding, other] = [await site.device(), await site.device()];
+  const flooding = await site.device();
+  const other = await site.device();
   const sent = { token: flooding.credential, body: { agent: 'claude-code', audiences } };
   const path = `/api/v1/agent-credentials?guard=${TAG}&guard_version=2`;
   const guarded = (await site.server.call('POST', path, sent)).json.access_token;

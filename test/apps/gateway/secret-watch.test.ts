@@ -4,7 +4,8 @@ import { JsonObject } from '#apps/gateway/http/json-object.js';
 import { gitHubToken } from '../../fixtures/generated-secrets.js';
 
 const TOKEN = gitHubToken('one');
-const [FIRST, SAME] = ['the first result', 'the same result'];
+const FIRST = 'the first result';
+const SAME = 'the same result';
 
 /** Returns a function that scans turns of tool results. */
 function watching() {
