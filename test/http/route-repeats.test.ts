@@ -62,6 +62,7 @@ const WITHOUT_KEY = {
     'reportGatewayProcess',
     'reportGatewayStatus',
   ],
+  'the first attempt creates the key, and each returns that one': ['syncSecretFingerprints'],
   'each attempt issues a credential that ends no other': ['issueAgentCredential', 'makeLoginLink'],
 };
 const EXCUSED = Object.values(WITHOUT_KEY).flat();

@@ -63,7 +63,7 @@ export function mark(
   // Marking a value again never takes it away from the other users.
   if (known?.harmless?.everyone || known?.fingerprint === fingerprint) return finding;
   const others = marks.filter((one) => one !== known);
-  if (others.length >= MARKS_MAX) throw problemError(findingProblems.too_many_harmless_values);
+  if (others.length >= MARKS_MAX) throw problemError(findingProblems.harmless_values_full);
   const { hasMore: _, ...kept } = finding;
   const harmless = { everyone: isForEveryone, markedBy: by.id, markedAtMs: unit.nowMs };
   const marked = { ...kept, harmless };

@@ -15,7 +15,7 @@ export const findingProblems = problems({
     usualCause:
       'It was last reported before an upgrade or a key rotation. Have the agent read it again.',
   },
-  too_many_harmless_values: {
+  harmless_values_full: {
     status: 409,
     title: 'Too many harmless values',
     meaning: 'At most 200 values from one user’s calls can be marked as harmless.',

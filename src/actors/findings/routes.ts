@@ -166,7 +166,7 @@ const closeFinding = defineRoute({
   problems: [
     findingProblems.finding_not_found,
     findingProblems.finding_not_markable,
-    findingProblems.too_many_harmless_values,
+    findingProblems.harmless_values_full,
   ],
   handle: async (call, { ask, findingSeal }) => {
     const { id } = call.path;

@@ -167,11 +167,12 @@ t.test('no write of a gateway is discarded for being late', async (t) => {
     ({ method, callers, isReceipt, verifiesGatewayToken }) =>
       method !== 'GET' && callers.includes('gateway') && !isReceipt && !verifiesGatewayToken,
   );
-  // The first is rechecked instead, and the others only read.
+  // The first is rechecked instead, and the others only read, or create a key that a retry gets.
   t.strictSame(discarded.map(({ operationId }) => operationId).sort(), [
     'admitCalls',
     'introspectToken',
     'lookUpStoredIds',
+    'syncSecretFingerprints',
   ]);
 });
 
