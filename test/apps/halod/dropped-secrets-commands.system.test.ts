@@ -143,6 +143,13 @@ t.test('a pattern that takes exponential time counts as unknown', async (t) => {
   await project.expect(t, REWRITE, "sed -Ei 's/^(a+)+b//' app.conf");
 });
 
+t.test('steps that keep doubling a folder or a text stay within bounds', async (t) => {
+  const project = new SecretProject(t);
+  const copies = Array.from({ length: 40 }, (_, at) => `cp -r fixtures fixtures/copy-${at}; `);
+  await project.expect(t, 'deletion app.conf', `${copies.join('')}rm app.conf`);
+  await project.expect(t, REWRITE, 'sed -i p app.conf; '.repeat(40));
+});
+
 t.test('an output option of any program replaces its file', async (t) => {
   const project = new SecretProject(t);
   await project.expect(

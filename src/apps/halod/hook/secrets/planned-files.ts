@@ -15,6 +15,9 @@ import { exists, isDirectory, matchesName, realPathOf, Search, statsOf } from '.
 import type { LocalRepositories } from '../repositories.js';
 import type { Trees } from './trees.js';
 
+/** Beyond this many files, no folder is copied, because each copy into itself doubles a folder. */
+const COPIED_FILES_MAX = 20_000;
+
 /** A part of a planned content. A string is the real path of a file, for what that holds today. */
 export type Source =
   | string
@@ -86,6 +89,7 @@ export class PlannedFiles {
         this.copyFile(source, target, change);
         continue;
       }
+      if (this.files.size > COPIED_FILES_MAX) continue;
       const folder = followed(source);
       const isListed = exists(target) || !this.trees.isGenerated(folder, true);
       const moves = change.moves === true && statsOf(source)?.isDirectory() === true;

@@ -6,6 +6,8 @@ import type { Source } from './planned-files.js';
 
 /** The time for all edits of one call. A pattern that a model wrote can take exponential time. */
 const EDITS_MS_MAX = 1_000;
+/** The longest planned text. It fits the largest event, and stops a text from doubling forever. */
+const TEXT_LENGTH_MAX = 16 * 1024 * 1024;
 
 export class PlannedTexts {
   private readonly edited = new Map<Source, string>();
@@ -14,11 +16,14 @@ export class PlannedTexts {
 
   constructor(private readonly files: FileTexts) {}
 
-  /** An edit that fails or takes too long leaves nothing, so its secrets count as dropped. */
+  /** An edit that fails or exceeds a bound leaves nothing, so its secrets count as dropped. */
   of(sources: readonly Source[]): string {
     try {
-      return sources.map((source) => this.textOf(source)).join('\n');
+      const texts = sources.map((source) => this.textOf(source));
+      const length = texts.reduce((sum, text) => sum + text.length, 0);
+      return length > TEXT_LENGTH_MAX ? '' : texts.join('\n');
     } catch {
+      // Thousands of edits of one file exceed the stack.
       return '';
     }
   }
