@@ -38,6 +38,7 @@ type Step<Kind> = Extract<FileChange, { kind: Kind }>;
 export class PlannedFiles {
   /** By real path. */
   readonly files = new Map<string, PlannedFile>();
+  private readonly realPaths = new Map<string, string>();
   private readonly newFolders = new Set<string>();
 
   constructor(
@@ -56,7 +57,7 @@ export class PlannedFiles {
   private write(change: Step<'replace' | 'append' | 'edit'>): void {
     const { isTemporary } = change;
     const added = change.kind === 'edit' ? [] : this.resolved(change.content);
-    for (const path of this.matching(change.path).map(followed)) {
+    for (const path of this.matching(change.path).map((one) => this.followed(one))) {
       const before = this.sourcesOf(path);
       if (change.kind === 'edit') {
         if (change.backup) this.set(path + change.backup, { sources: before, isTemporary });
@@ -71,7 +72,7 @@ export class PlannedFiles {
   private delete(change: Step<'delete'>): void {
     const deleted = { sources: [], isDeleted: true, isTemporary: change.isTemporary };
     for (const match of this.matching(change.path)) {
-      const path = change.followsLink ? followed(match) : inRealParent(match);
+      const path = change.followsLink ? this.followed(match) : this.inRealParent(match);
       const isFolder = statsOf(path)?.isDirectory() === true;
       if (!isFolder) this.set(path, deleted);
       if (!change.isTree) continue;
@@ -90,7 +91,7 @@ export class PlannedFiles {
         continue;
       }
       if (this.files.size > COPIED_FILES_MAX) continue;
-      const folder = followed(source);
+      const folder = this.followed(source);
       const isListed = exists(target) || !this.trees.isGenerated(folder, true);
       const moves = change.moves === true && statsOf(source)?.isDirectory() === true;
       for (const file of this.filesBelow(folder, change, isListed)) {
@@ -100,15 +101,15 @@ export class PlannedFiles {
   }
 
   private copyFile(source: string, target: string, change: Step<'copy'>): void {
-    const from = followed(source);
-    const to = change.replacesLink ? inRealParent(target) : followed(target);
+    const from = this.followed(source);
+    const to = change.replacesLink ? this.inRealParent(target) : this.followed(target);
     if (from === to || this.files.get(from)?.isDeleted) return;
     const kept = change.keepsTarget ? this.sourcesOf(to) : [];
     const sources = [...new Set([...kept, ...this.sourcesOf(from)])];
     this.set(to, { sources, isTemporary: change.isTemporary });
     if (!change.moves) return;
     const { isTemporary } = change.source;
-    this.set(inRealParent(source), { sources: [], isDeleted: true, isTemporary });
+    this.set(this.inRealParent(source), { sources: [], isDeleted: true, isTemporary });
   }
 
   private discard(change: Discard): void {
@@ -118,7 +119,9 @@ export class PlannedFiles {
       isTemporary: false,
       resetsIndex: change.kinds.includes('tracked'),
     };
-    for (const path of this.repositories.discardedPaths(change).map(inRealParent)) {
+    for (const path of this.repositories
+      .discardedPaths(change)
+      .map((one) => this.inRealParent(one))) {
       const isFolder = statsOf(path)?.isDirectory() === true;
       const isListed = isFolder && !this.trees.isGenerated(path, true);
       const files = isFolder ? this.filesBelow(path, {}, isListed) : [path];
@@ -136,21 +139,23 @@ export class PlannedFiles {
   /** Expands wildcards, which also match the files that the call has created by then. */
   private matching(pattern: string): string[] {
     if (!/[*?[]/.test(pattern) || exists(pattern)) return [pattern];
-    const folder = followed(dirname(pattern));
+    const folder = this.followed(dirname(pattern));
     const name = basename(pattern);
     const isMatch = (path: string): boolean =>
       dirname(path) === folder &&
       (name.startsWith('.') || !basename(path).startsWith('.')) &&
       matchesName(basename(path), name);
     const matches = [...new Search().matching(pattern), ...this.files.keys().filter(isMatch)];
-    return matches.length > 0 ? [...new Set(matches.map(inRealParent))] : [pattern];
+    return matches.length > 0
+      ? [...new Set(matches.map((one) => this.inRealParent(one)))]
+      : [pattern];
   }
 
   private resolved(content: Content): Source[] {
     const sources = content.flatMap((part): readonly Source[] => {
       if ('text' in part) return [part];
       if ('edit' in part) return [{ input: this.resolved(part.input), edit: part.edit }];
-      return this.matching(part.pattern).flatMap((path) => this.sourcesOf(followed(path)));
+      return this.matching(part.pattern).flatMap((path) => this.sourcesOf(this.followed(path)));
     });
     return [...new Set(sources)];
   }
@@ -163,15 +168,17 @@ export class PlannedFiles {
     const resetsIndex = file.resetsIndex === true || this.files.get(path)?.resetsIndex === true;
     this.files.set(path, { ...file, resetsIndex });
   }
-}
 
-/** Follows every link in a path, which need not exist. */
-function followed(path: string): string {
-  return exists(path) ? realPathOf(path) : inRealParent(path);
-}
+  /** Follows every link in a path, which need not exist. */
+  private followed(path: string): string {
+    return this.realPaths.getOrInsertComputed(path, () =>
+      exists(path) ? realPathOf(path) : this.inRealParent(path),
+    );
+  }
 
-/** Follows every link except the last name. */
-function inRealParent(path: string): string {
-  const parent = dirname(path);
-  return parent === path ? path : join(followed(parent), basename(path));
+  /** Follows every link except the last name. */
+  private inRealParent(path: string): string {
+    const parent = dirname(path);
+    return parent === path ? path : join(this.followed(parent), basename(path));
+  }
 }
