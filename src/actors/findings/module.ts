@@ -22,7 +22,7 @@ export const findingsModule = defineModule({
       'hidden-findings': FINDINGS,
       'finding-details': FINDINGS,
       'harmless-values': BY_EVENTS,
-      'fingerprint-key': { harmless: 'A server creates a missing key, which no mark depends on.' },
+      'fingerprint-key': { harmless: 'It never changes, and a backup without it has no marks.' },
       'safety-stops': { reported: 'the list of stopped conversations' },
     },
   },

@@ -61,16 +61,10 @@ export async function listHidden(store: Store, page: ListFindings): Promise<Find
   return withPlaces(store, found.slice(0, page.limit));
 }
 
-/**
- * Returns the IDs of the owners' open and closed findings. Stored data can list such a finding
- * among the hidden ones too.
- */
+/** Returns the IDs of the owners' open findings, which stored data can list as hidden ones too. */
 async function leakedIds(store: Store, owners: readonly string[]): Promise<Set<string>> {
-  const [open, closed] = await Promise.all([OPEN.read(store, owners), CLOSED.read(store, owners)]);
-  return new Set([
-    ...[...open.values()].flat().map(({ id }) => id),
-    ...[...closed.values()].flat(),
-  ]);
+  const open = await OPEN.read(store, owners);
+  return new Set([...open.values()].flat().map(({ id }) => id));
 }
 
 async function pageOf<Item extends Finding>(
@@ -120,7 +114,8 @@ function storeFinding(
     if (updated !== known) OPEN.put(unit, owner, open.with(open.indexOf(known), updated));
     return 'known';
   }
-  if (CLOSED.get(unit, owner)?.some((one) => ids.includes(one))) return 'known';
+  // A closed secret that is hidden later is listed again, so that its value can still be marked.
+  if (!hidden && CLOSED.get(unit, owner)?.some((one) => ids.includes(one))) return 'known';
   // The client chooses the session and the tool's name, so both are masked.
   const session = report.session && unit.evidence.mask('session', report.session);
   const tool = report.tool && unit.evidence.mask('tool', report.tool);

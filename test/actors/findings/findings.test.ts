@@ -87,6 +87,9 @@ onEachBackend(
     t.strictSame([await close(ofBob!.id), await close(items[0].id)], [404, 200]);
     t.equal(await note(one, 'ann', 'a'), 'known');
     t.strictSame(await list(one), [ofBob]);
+    await note(one, 'ann', 'a', [OLD_KEY], true);
+    const hidden = (await send(secret, 'GET', `${path}?state=hidden`)).json.items;
+    matches(t, hidden, [{ id: items[0].id }], 'if it is hidden later, it can still be marked');
   },
 );
 

@@ -275,6 +275,7 @@ t.test('a value marked as harmless is neither hidden nor reported, until unmarke
 t.test('no model sees a placeholder before the server knows its session', async (t) => {
   const proxy = await InterceptingProxy.start(server.url);
   t.teardown(() => proxy.stop());
+  proxy.intercept = (call) => (call.endsWith('/fingerprints') ? 'lose' : undefined);
   const onOutage = { credentials: '1h', budgets: 'allow' };
   const serverUrls = [proxy.url];
   const gateway = await site.gateway(t, { config: { onOutage }, serverUrls, isPatient: true });
@@ -286,11 +287,14 @@ t.test('no model sees a placeholder before the server knows its session', async 
     });
   const isReport = (call: string) => call.endsWith('/hiding-sessions');
   const sent = provider.calls.length;
+  t.equal((await send('earliest')).outcome, '503 control_plane_unavailable', 'without the key');
+  proxy.intercept = undefined;
+  await eventually(async () => (await send('earliest')).status === 200, WITHIN_MS, 'the key');
   proxy.intercept = (call) => (isReport(call) ? 'lose' : undefined);
   const rejected = await send('first');
   t.equal(rejected.outcome, '503 control_plane_unavailable');
   t.equal(rejected.headers['x-should-retry'], 'true');
-  t.equal(provider.calls.length, sent);
+  t.equal(provider.calls.length, sent + 1);
   proxy.intercept = undefined;
   t.equal((await send('first')).outcome, '200');
 

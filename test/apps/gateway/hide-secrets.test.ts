@@ -268,6 +268,8 @@ t.test('equal secrets have equal placeholders, and different ones differ', async
   const [first, second, third] = hiddenText(text).match(PLACEHOLDER)!;
   t.equal(first, third, 'whatever reveals the secret');
   t.not(first, second);
+  const inUrl = `A_PASSWORD=${PASSWORD}@x\nmysql://a:${PASSWORD}%40x@db.acme.io`;
+  t.equal(new Set(hiddenText(inUrl).match(PLACEHOLDER)).size, 1, 'a URL’s escapes do not count');
   const [plain, withNewline] = [TOKEN, `${TOKEN}\n`].map((one) => hiddenText(base64(one)));
   t.not(plain, withNewline, 'a stray newline in an encoded secret shows');
 });
@@ -323,9 +325,18 @@ t.test('a value that the model learned from the client is a leak', async (t) => 
   matches(t, hide({ messages }).secrets, [{ hidden: undefined }]);
   const options = { hiding: undefined, skipsUserText: true };
   matches(t, hide({ messages }, options).secrets, [{ hidden: undefined }]);
-  const ofProvider = { type: 'code_execution_tool_result', content: { stdout: assignment } };
-  const later = [{ role: 'assistant', content: [ofProvider] }, messages[2]];
-  t.equal(hide({ messages: later }).secrets.length, 1, 'a provider’s tool is not the model');
+  const repeated = { type: 'text', text: assignment };
+  for (const given of [
+    { type: 'code_execution_tool_result', content: { stdout: assignment } },
+    { type: 'file_search_call', results: [{ text: assignment }] },
+    { type: 'text', text: 'It says:', citations: [{ cited_text: assignment }] },
+  ]) {
+    const later = [{ role: 'assistant', content: [given, repeated] }, messages[2]];
+    matches(t, hide({ messages: later }).secrets, [{ hidden: undefined }], given.type);
+  }
+  const quoted = `${PASSWORD}"x`;
+  const turns = [quoted, `password: '${quoted}'`].map((content) => ({ role: 'tool', content }));
+  matches(t, hide({ messages: turns }).secrets, [{ hidden: undefined }], 'with a quote');
 });
 
 t.test('a harmless value stays, unless it is encoded together with a secret', async (t) => {
@@ -355,6 +366,8 @@ t.test('a finding names the file or the command, without its other arguments', a
     [{ command: ['bash', '-lc', 'cat .env'] }, 'cat .env'],
     [{ command: `mysql -u root -p sesame --password=${PASSWORD}` }, 'mysql …'],
     [{ command: `KEY=${PASSWORD} printenv` }, undefined],
+    [{ command: 'echo sesame | docker login' }, 'echo …'],
+    [{ command: `grep -n ${PASSWORD}.abc ~/.netrc` }, 'grep … ~/.netrc'],
     [{ command: 7 }, undefined],
   ] as const) {
     const asText = { type: 'function_call', call_id: 'a', arguments: JSON.stringify(input) };
@@ -391,4 +404,12 @@ t.test('in any mix of the corpus, no byte outside a secret changes', async (t) =
   });
   await fc.assert(property, { numRuns: 100 });
   t.pass('and the body stays valid JSON');
+});
+
+t.test('a request with more placeholders than any context holds is rejected', async (t) => {
+  const withPlaces = (count: number) => ({
+    input: `DB_PASSWORD=${PASSWORD}${` ${PASSWORD}`.repeat(count - 1)}`,
+  });
+  t.notOk(hide(withPlaces(50_000)).bytes.includes(PASSWORD));
+  t.throws(() => hide(withPlaces(50_001)), /more than 50000 places/);
 });

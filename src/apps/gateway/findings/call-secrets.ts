@@ -119,11 +119,13 @@ export class GatewaySecrets {
   ): CallSecrets {
     // The report runs during the admission, so that it adds no delay.
     const noting = !hasPlaceholders || this.sessions.note(caller, session);
+    const isUnstable = hasPlaceholders && this.fingerprints.isKeyPending;
     const { user, agent } = caller;
     return {
       guardRejection: async ({ isOutageDecision }) => {
+        if (isUnstable && !isOutageDecision) return notReady('send the key of its placeholders');
         if (await noting) return undefined;
-        if (!isOutageDecision) return unguarded();
+        if (!isOutageDecision) return notReady('record that its session needs the guard');
         this.sessions.noteLater(caller, session);
         return undefined;
       },
@@ -138,9 +140,7 @@ export class GatewaySecrets {
   }
 }
 
-function unguarded(): Rejection {
-  const message =
-    'This call has a secret to hide, but the Halos server could not record that its session ' +
-    'needs the guard.';
+function notReady(step: string): Rejection {
+  const message = `This call has a secret to hide, but the Halos server could not ${step}.`;
   return new Rejection('control_plane_unavailable', message, { 'retry-after': '1' });
 }

@@ -18,6 +18,7 @@ export class Fingerprints {
   private harmless: ReadonlySet<string> = new Set();
   private polling: Promise<void> | undefined;
   private isAwaited = true;
+  private lacksRoute = false;
   private readonly closing = new AbortController();
   private readonly timer: Timer;
 
@@ -28,6 +29,11 @@ export class Fingerprints {
     private readonly onChange: () => void,
   ) {
     this.timer = repeat(clock, POLL_MS, () => void this.poll());
+  }
+
+  /** Whether IDs would change in a moment, because a server has the key but has not sent it yet. */
+  get isKeyPending(): boolean {
+    return this.synced === undefined && !this.lacksRoute;
   }
 
   /**
@@ -81,6 +87,7 @@ export class Fingerprints {
         signal: this.closing.signal,
       },
     );
+    this.lacksRoute = result.status === 404;
     if (!result.isOk) return;
     const { key, version, harmless } = result.body;
     this.synced = { key, version };

@@ -7,15 +7,17 @@
  * the replacement of a text depends only on that text and those before it, never on a later one.
  */
 
+import { unescape } from 'node:querystring';
 import { SETTINGS } from '#client/secret-findings.js';
 import { placeholderOf, shortPlaceholderOf } from '#coding-agents/hooks/secret-placeholder.js';
 import { TextSearch } from '#runtime/text/text-search.js';
 import { type LocatedCredential, locateCredentials } from '#secrets/credentials.js';
 import type { OwnFormat } from '#secrets/own-formats.js';
+import { Rejection } from '../errors.js';
 import type { JsonObject } from '../http/json-object.js';
 import { type Replacement, type StringEdit, withEditedStrings } from '../http/json-strings.js';
 import { CALL_FINDINGS_MAX, type FoundSecret, foundSecret } from './found-secret.js';
-import { type Input, inputsOf, isToolResult, outputTextsOf } from './turns.js';
+import { forEachOutputText, type Input, inputsOf, isToolResult } from './turns.js';
 
 /** The most text scanned in one call, which bounds its time: twice the largest context window. */
 export const TEXT_LENGTH_MAX = 8 * 1024 * 1024;
@@ -28,6 +30,8 @@ const EXPLAINED_MAX = 10;
  * recognized, but cost no search and no finding.
  */
 const FOLLOWED_MAX = 2_000;
+/** The most placeholders in a call, which bounds its memory. More exceed any context window. */
+const PLACEHOLDERS_MAX = 50_000;
 /** A private key is searched for by a part of its second line, because keys begin alike. */
 const KEY_PART_LENGTH = 40;
 
@@ -66,8 +70,8 @@ interface Secret {
   readonly recognizedAt: number;
   /** From the input with this index on, it is hidden even where nothing reveals it as a secret. */
   recursFrom: number;
-  /** Who wrote the first text that has it. */
-  author?: 'client' | 'model';
+  /** Who wrote the first text that has it. A tool that the provider has run is not the model. */
+  author?: 'model' | 'other';
   /** An input in which it stays. */
   staysIn?: Input;
 }
@@ -78,6 +82,7 @@ interface Span {
   readonly end: number;
 }
 
+/** Throws `Rejection` if the request has too many secrets to replace. */
 export function scanBody(body: JsonObject, options: ScanOptions): ScannedBody {
   const scan = new BodyScan(inputsOf(body), options);
   const counts = scan.recognize();
@@ -92,10 +97,11 @@ class BodyScan {
   /** By value, in the order of their recognition. */
   readonly secrets = new Map<string, Secret>();
   private readonly harmless = new Set<string>();
-  /** By each string that shows them: the value, and the encoding in which it first appeared. */
+  /** By each string that shows them: the value, its first encoding, and both in JSON. */
   private readonly byForm = new Map<string, Secret[]>();
-  /** By the index of an input, the parts to replace. */
-  private readonly spans = new Map<number, Span[]>();
+  /** By the index of an input and then by their start, the parts to replace. */
+  private readonly spans = new Map<number, Map<number, Span>>();
+  private spanCount = 0;
   private search: TextSearch | undefined;
 
   constructor(
@@ -126,16 +132,17 @@ class BodyScan {
     const search = new TextSearch(this.byForm.keys());
     this.search = search;
     for (const [index, input] of this.inputs.entries()) {
-      for (const text of outputTextsOf(input.precedingOutput)) {
+      forEachOutputText(input.precedingOutput, (text, isOwn) => {
         search.find(text, (form) => {
           for (const secret of this.byForm.get(form) ?? []) {
-            if (index <= secret.recognizedAt) secret.author ??= 'model';
+            secret.author ??= isOwn && index <= secret.recognizedAt ? 'model' : 'other';
+            secret.staysIn ??= this.inputs[secret.recognizedAt] as Input;
           }
         });
-      }
+      });
       search.find(input.text, (form, start) => {
         for (const secret of this.byForm.get(form) ?? []) {
-          secret.author ??= 'client';
+          secret.author ??= 'other';
           if (index < secret.recursFrom || input.isUnchanged) continue;
           this.addSpan(index, { secret, start, end: start + form.length });
         }
@@ -149,13 +156,11 @@ class BodyScan {
     if (hiding === undefined) return [];
     return [...this.spans].flatMap(([index, all]) => {
       const input = this.inputs[index] as Input;
-      const spans = joined(all.filter(({ secret }) => secret.author !== 'model'));
+      const spans = joined([...all.values()].filter(({ secret }) => secret.author !== 'model'));
       // The explanation is for the model, and would only lengthen a permission rule.
       const explainedMax = input.source === SETTINGS ? 0 : EXPLAINED_MAX;
       const replacements = spans.map(({ secret, start, end }, at): Replacement => {
-        const written = input.text.slice(start, end);
-        // Tools put line numbers and escapes between a key's lines, which must not change its ID.
-        const id = hiding.idOf(isPrivateKey(written) ? secret.value : written);
+        const id = hiding.idOf(identityOf(secret, input.text.slice(start, end)));
         const toText = at < explainedMax ? placeholderOf : shortPlaceholderOf;
         return { start, end, text: toText(id, hiding.tag) };
       });
@@ -218,17 +223,31 @@ class BodyScan {
       return undefined;
     }
     const written = input.text.slice(start, end);
-    const forms = isPrivateKey(written)
-      ? [value.slice(-KEY_PART_LENGTH)]
-      : [...new Set([value, written])];
+    const plain = isPrivateKey(written) ? [value.slice(-KEY_PART_LENGTH)] : [value, written];
+    const forms = new Set([...plain, ...plain.map((form) => JSON.stringify(form).slice(1, -1))]);
     this.secrets.set(value, secret);
     for (const form of forms) this.byForm.getOrInsertComputed(form, () => []).push(secret);
     return secret;
   }
 
   private addSpan(index: number, span: Span): void {
-    this.spans.getOrInsertComputed(index, () => []).push(span);
+    const spans = this.spans.getOrInsertComputed(index, () => new Map());
+    const known = spans.get(span.start);
+    if (known === undefined) this.spanCount += 1;
+    if (known === undefined || known.end < span.end) spans.set(span.start, span);
+    if (this.spanCount > PLACEHOLDERS_MAX) {
+      const message = `The request has secrets in more than ${PLACEHOLDERS_MAX} places.`;
+      throw new Rejection('body_too_large', message);
+    }
   }
+}
+
+/**
+ * Returns the text on which a placeholder's ID depends. A key's line numbers and a URL's escapes do
+ * not count. Base64 does, because a stray newline or a second encoding in it is a common fault.
+ */
+function identityOf({ value }: Secret, written: string): string {
+  return isPrivateKey(written) || unescape(written) === value ? value : written;
 }
 
 function isPrivateKey(written: string): boolean {

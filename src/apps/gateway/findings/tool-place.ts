@@ -1,7 +1,7 @@
 /**
  * Describes where a tool found a secret: the file that it read, or the command that it ran. The
- * server stores the text, and a command's arguments can be secrets too, so only its plain words
- * and paths are kept.
+ * server stores the text, and a command's arguments can be secrets too, so only the
+ * subcommands and paths of known programs are kept.
  */
 import { isRecord, parseObject } from '#runtime/json.js';
 
@@ -14,8 +14,11 @@ const PATH_SEGMENTS = 2;
 const SHELL = /(?:^|\/)(?:ba|z|da)?sh$/;
 const CHANGE_OF_DIRECTORY = /^\s*cd\s+\S+\s*(?:&&|;)\s*/;
 const PROGRAM = /^[\w./-]{1,40}$/;
+const WITH_SUBCOMMANDS = /^(?:aws|az|docker|gcloud|gh|git|helm|kubectl|npm|terraform|vault)$/;
 const SUBCOMMAND = /^[a-z][a-z-]{0,19}$/;
-const PATH = /^[\w./~-]{0,60}\.[a-z]{1,12}$|^[~.]{0,2}(?:\/[a-z._-]{1,30})+$/;
+const WITH_PATHS = /^(?:awk|bat|cat|diff|Get-Content|grep|head|jq|less|nl|rg|sed|tail|type|yq)$/;
+/** A pattern to search for can be a secret, so a name without a directory must be a plain one. */
+const PATH = /^(?:(?:[\w.~-]{0,30}\/){1,6}[\w.-]{0,30}\.|[a-z._/~-]{0,50}[./])[a-z]{1,12}$/;
 const OMITTED = '…';
 
 /** `call` is a tool call of any of the three APIs. Returns undefined for an unknown shape. */
@@ -52,7 +55,6 @@ function endOf(path: string): string {
   return decoded.split(/[\\/]/).slice(-PATH_SEGMENTS).join('/');
 }
 
-/** Keeps the program, the subcommands that follow it, and paths. */
 function shortened(command: string): string | undefined {
   const text = command.slice(0, ARGUMENTS_LENGTH_MAX).replace(CHANGE_OF_DIRECTORY, '');
   const [program = '', ...rest] = text.trim().split(/\s+/, PLACE_LENGTH_MAX);
@@ -60,7 +62,10 @@ function shortened(command: string): string | undefined {
   const words = [program];
   for (const word of rest) {
     const isSubcommand = words.length <= 2 && !words.includes(OMITTED) && SUBCOMMAND.test(word);
-    if (isSubcommand || PATH.test(word)) words.push(word);
+    const isKept = WITH_SUBCOMMANDS.test(program)
+      ? isSubcommand
+      : WITH_PATHS.test(program) && PATH.test(word);
+    if (isKept) words.push(word);
     else if (words.at(-1) !== OMITTED) words.push(OMITTED);
   }
   return words.join(' ');

@@ -71,6 +71,9 @@ const BINARY_FIELDS = new Set(
 const MCP_ACCESS_FIELDS = new Set(['authorization', 'authorization_token', 'headers']);
 /** The `type` of such a server in Responses and in Messages. */
 const MCP_SERVER_TYPES: readonly unknown[] = ['mcp', 'url'];
+/** In the model's turn, these hold what the provider's tools found, or a summary of other turns. */
+const GIVEN_TYPE = /_result$|^compaction$/;
+const GIVEN_FIELDS = new Set(['results', 'output', 'outputs', 'citations', 'annotations']);
 /** The items of Responses that have no role, and that the model wrote. Tool calls are too. */
 const MODEL_ITEMS: readonly unknown[] = ['reasoning', 'compaction'];
 
@@ -96,16 +99,24 @@ export function isToolResult({ source }: Input): boolean {
   return source !== USER_MESSAGE && source !== INSTRUCTIONS && source !== SETTINGS;
 }
 
-/** Returns the texts in a part of the model's output. */
-export function outputTextsOf(output: unknown, texts: string[] = []): string[] {
+/** Visits the texts in the model's turn. `isOwn` is false for those that it quotes or was given. */
+export function forEachOutputText(
+  output: unknown,
+  visit: (text: string, isOwn: boolean) => void,
+  isOwn = true,
+): void {
   if (typeof output === 'string') {
-    if (output.length >= TEXT_LENGTH_MIN) texts.push(output);
+    if (output.length >= TEXT_LENGTH_MIN) visit(output, isOwn);
   } else if (Array.isArray(output)) {
-    for (const item of output) outputTextsOf(item, texts);
+    for (const item of output) forEachOutputText(item, visit, isOwn);
   } else if (isRecord(output)) {
-    for (const name in output) if (!BINARY_FIELDS.has(name)) outputTextsOf(output[name], texts);
+    const { type } = output;
+    const isGiven = typeof type === 'string' && GIVEN_TYPE.test(type);
+    for (const name in output) {
+      if (BINARY_FIELDS.has(name)) continue;
+      forEachOutputText(output[name], visit, isOwn && !isGiven && !GIVEN_FIELDS.has(name));
+    }
   }
-  return texts;
 }
 
 /** Returns the texts of the tools' definitions and of the system prompt. */
@@ -198,8 +209,7 @@ class TurnReader {
       if (value['type'] === 'mcp_call') {
         this.add(value, 'output', { source: nameOf(value), call: undefined }, true);
       }
-      // The result of a tool that the provider has run is not the model's own text.
-      if (!String(value['type']).endsWith('_result')) this.output.push(value);
+      this.output.push(value);
       this.current = undefined;
     } else {
       this.addText(holder, key, role);

@@ -1,5 +1,5 @@
 /**
- * Replaces parts of the strings in a JSON body, and keeps every other byte. `hideSecrets` finds
+ * Replaces parts of the strings in a JSON body, and keeps every other byte. `scanBody` finds
  * secrets in the parsed body, so this file maps each such string back to its place in the JSON
  * text.
  */
