@@ -4,10 +4,10 @@ import { type LocatedCredential, SECRET_LENGTH_MIN } from './credential.js';
 import { encodedLine, percentDecoded } from './encodings.js';
 import { isEnvironmentVariable } from './environment-variables.js';
 import { changesClassOften, wordShareOf } from './randomness.js';
-import { classOf, isCompoundName, NAME_SIGN, nameBefore } from './secret-names.js';
+import { classOf, isCompoundName, NAME_SIGN, nameBefore, namesPassword } from './secret-names.js';
 import { isExpression, type Origin, originOf } from './secret-values.js';
 import { NAMED_SHAPES, NO_SHAPE, QUOTE, SCHEME } from './shapes.js';
-import { ValueReader, type WrittenValue } from './written-values.js';
+import { OWN_LINE, ValueReader, type WrittenValue } from './written-values.js';
 
 /** A name, and what stands around it. */
 interface Place {
@@ -38,11 +38,15 @@ const BADGE = /(?<=\.svg\?\w{1,16})/y;
 /** A separator without one of these characters also occurs between the words of a sentence. */
 const ASSIGNS = /[=:>]/;
 /** A random key, rather than the ID or the path of something. */
-const RANDOM_KEY = /^(?![\da-f]{8}-|[A-Za-z][a-z]{3,}[-_/])[\w+/=-]{20,}$/;
+const RANDOM_KEY = /^(?![\da-f]{8}-|[A-Za-z][a-z]{3,}[-_/]|0[0-7][\dA-Z]{24}$)[\w+/=-]{20,}$/;
 /** With no other word in its name, a key in hex is more often a digest than a secret. */
 const UNQUALIFIED_KEY = /^(?=.*[A-Z])(?=.*[a-z]).{32}/;
 /** A user and a password, as Basic authentication joins them. */
 const USER_AND_PASSWORD = /^[\w.@+-]*:(?!\/\/)(.+)$/;
+/** The ID of a commit or an image, which listings put after the name of a branch or a file. */
+const OBJECT_ID = /^(?:[\da-f]{7,12}|[\da-f]{40})$/;
+/** The characters before a name that starts its line, also after a line number. */
+const LINE_STARTS = ['', '\n', '\t', '\x92', '\u2192'];
 /** A name without words is a part of some random text, which may itself be a secret. */
 const RANDOM_NAME_CHANGES_MIN = 6;
 const NAME_WORD_SHARE_MIN = 0.6;
@@ -72,7 +76,8 @@ function secretAt(
   if (at === undefined || endOfMatch(text, at, UNLIKE_A_WORD) === undefined) return undefined;
   const name = nameBefore(text, nameEnd);
   const delimiter = text.charAt(nameEnd - name.length - 1);
-  const written = values.read(at, delimiter);
+  const isOwnLine = LINE_STARTS.includes(delimiter) && text.slice(nameEnd, at) === '=';
+  const written = values.read(at, isOwnLine && isUppercase(name) ? OWN_LINE : delimiter);
   if (written === undefined || written.value.length < SECRET_LENGTH_MIN) return undefined;
   const { start, end } = written;
   const separator = text.slice(nameEnd, start);
@@ -104,6 +109,8 @@ function evaluate(written: WrittenValue, place: Place): EvaluatedValue | undefin
   const nameClass = classOf(name);
   const isAssigned = ASSIGNS.test(separator);
   if (nameClass === undefined || (!isAssigned && isCompoundName(name))) return undefined;
+  const isListed = !isAssigned && delimiter !== '-' && /[-./]/.test(delimiter + name);
+  if (isListed && OBJECT_ID.test(written.value)) return undefined;
   const isInQuery = delimiter === '?' || delimiter === '&';
   const plain = isInQuery ? percentDecoded(written.value) : written.value;
   // Some tokens are JSON in base64, and are used in that form.
@@ -114,10 +121,16 @@ function evaluate(written: WrittenValue, place: Place): EvaluatedValue | undefin
   const origin = originOf(value);
   if (origin !== 'chosen') return origin && { value, origin };
   if (nameClass !== 'password' && password === undefined) return undefined;
+  const mayBeName = password === undefined && !namesPassword(name) && !isUppercase(name);
+  if (mayBeName && !/[!#$%&*?@^]/.test(value)) return undefined;
   // In prose, any word can follow `password` and a space.
   return separator !== ' ' || /[A-Z]/.test(value) ? { value, origin } : undefined;
 }
 
 function isRandomKey(name: string, value: string): boolean {
   return RANDOM_KEY.test(value) && (name.toLowerCase() !== 'key' || UNQUALIFIED_KEY.test(value));
+}
+
+function isUppercase(name: string): boolean {
+  return name === name.toUpperCase();
 }

@@ -30,7 +30,7 @@ export function privateKeysIn(text: string): LocatedCredential[] {
     if (header === undefined) continue;
     const [body = ''] = window
       .slice(header.length)
-      .replace(/\\+[nr]/g, '\n')
+      .replace(/\\{1,8}[nr]/g, '\n')
       .split(DASHES, 1);
     const lines = allMatches(body, KEY_LINE).slice(0, 2);
     if (body.includes('ENCRYPTED') || (lines[0]?.index ?? Infinity) > KEY_GAP_MAX) continue;

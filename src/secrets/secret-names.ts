@@ -49,7 +49,7 @@ const PUBLIC = new RegExp(
 const TRANSIENT = new RegExp(
   '(?:^|_)(?:activation|authenticity|cancellation|change|client_request|continuation|continue|' +
     'csrf|cursor|idempotency|ipc_auth|lock|messaging|next|page|pagination|paging|resume|skip|' +
-    'starting|sync|xsrf)_?(?:[a-z]+_?)?token',
+    'starting|sync|xsrf)_?(?!api|auth|access)(?:[a-z]+_?)?token',
 );
 
 /** Leaves room for the rest of a finding's kind, which has at most 64 characters. */
@@ -72,6 +72,11 @@ export function classOf(name: string): NameClass | undefined {
   if (PASSWORD.test(words) || SECRET.test(words)) return 'password';
   if (TOKEN.test(words)) return 'token';
   return KEY.test(words) && !LOOKUP_KEY.test(words) ? 'key' : undefined;
+}
+
+/** A name with only the word `secret` often holds the name of an object, a type or an algorithm. */
+export function namesPassword(name: string): boolean {
+  return PASSWORD.test(wordsOf(name));
 }
 
 /** Whether the name says that its value is no secret, whatever the value looks like. */

@@ -25,7 +25,8 @@ const NEVER_SECRET = anyOf([
   // The settings of a program.
   /^(?:config|env|process|self|settings|this)\./,
   // Addresses, references to a vault, encrypted values and the hashes of passwords.
-  /^(?!base64:)[a-z][a-z\d+]+:|^rds!|^ENC[([]|^\{cipher\}|^\$\w{1,8}\$[\w./$=,+-]{20}/,
+  /^(?!base64:)[a-z]{1,16}[a-z\d]\d?(?:\+[a-z]+)?:/,
+  /^rds!|^ENC[([]|^\{cipher\}|^\$\w{1,8}\$[\w./$=,+-]{20}/,
   // Paths.
   /^[.~]+\/|^\/[a-z]+\/|^\/?[A-Za-z][a-z]{2,}\/[\w.-]+\/|\.(?:json|key|pem)$/,
   // The generated names of Kubernetes objects.
@@ -114,7 +115,7 @@ export function isPlainlyRandom(value: string): boolean {
 
 /** Whether a value without quotes is an expression of a program. */
 export function isExpression(value: string): boolean {
-  if (RARE_IN_CODE.test(value)) return false;
+  if (value.length > VALUE_LENGTH_MAX || RARE_IN_CODE.test(value)) return false;
   const [, callee] = CALLEE.exec(value) ?? [];
   return CODE.test(value) || (callee !== undefined && wordShareOf(callee) > NAME_WORD_SHARE_MIN);
 }

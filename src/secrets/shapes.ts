@@ -22,16 +22,21 @@ const NEXT_LINE = `${LINE_BREAK}${GAP}`;
 const BLANK = `${SPACE}{0,4}(?:${NEXT_LINE})?`;
 const NAME_END = String.raw`(?:${QUOTE})?\]?`;
 const BEFORE_LITERAL = String.raw`(?:[bru@]|\[\]byte\()?(?=${QUOTE})`;
-/** A field that can stand between a name and its value. */
-const OTHER_FIELD =
-  String.raw`(?:${QUOTE})?(?:type|sensitive|description)\b` +
-  String.raw`(?:[^\r\n\\{},]|\\{1,7}"){1,160},?${BLANK}`;
+const OTHER_NAME = '(?:type|sensitive|description)';
+const VALUE_NAME = '(?:(?:parameter)?value|default)';
+const NEXT_FIELD = `(?:${QUOTE})?\\b(?:${OTHER_NAME}|${VALUE_NAME})(?:${QUOTE})? {0,16}[:=]`;
+const IN_FIELD = String.raw`(?!${NEXT_FIELD})(?:[^\r\n\\{},]|\\{1,7}")`;
+/**
+ * A field that can stand between a name and its value. It can end at only one place. Otherwise the
+ * regex engine would try every way to divide a text into several such fields.
+ */
+const OTHER_FIELD = `(?:${QUOTE})?${OTHER_NAME}\\b(?:${IN_FIELD}){1,160}(?!${IN_FIELD}),?${BLANK}`;
 
 /** What stands between a name and its value, in any letter case. The first match applies. */
 export const NAMED_SHAPES: readonly string[] = [
   // A field after the name, as in Kubernetes, Terraform's output and XML attributes.
   `${NAME_END}(?:,|:? ?\\{|:)?${BLANK}(?:${OTHER_FIELD}){0,4}` +
-    `(?:${QUOTE})?(?:(?:parameter)?value|default)(?:${QUOTE})?${GAP}[:=]${GAP}`,
+    `(?:${QUOTE})?${VALUE_NAME}(?:${QUOTE})?${GAP}[:=]${GAP}`,
   // An element after the name's own, as in a property list.
   `</(?:name|key)>${BLANK}<(?:value|string)>`,
   // The content of an XML element.

@@ -48,8 +48,11 @@ function bareValueUntil(end: string): RegExp {
 
 const BARE_VALUE = bareValueUntil(NEXT_PART);
 const QUERY_VALUE = bareValueUntil(`${NEXT_PART}|&\\w{1,32}=|\\)`);
+/** Stands for the character before a variable that has its own line, and so is in no list. */
+export const OWN_LINE = 'line';
 /** By the character before a name, the value of that name in a list. */
 const LISTED_VALUES = new Map([
+  [OWN_LINE, bareValueUntil('</')],
   ['?', QUERY_VALUE],
   ['&', QUERY_VALUE],
   [';', bareValueUntil(`${NEXT_PART}|;`)],

@@ -7,11 +7,11 @@
  * the replacement of a text depends only on that text and those before it, never on a later one.
  */
 
-import { unescape } from 'node:querystring';
 import { SETTINGS } from '#client/secret-findings.js';
 import { placeholderOf, shortPlaceholderOf } from '#coding-agents/hooks/secret-placeholder.js';
 import { TextSearch } from '#runtime/text/text-search.js';
 import { type LocatedCredential, locateCredentials } from '#secrets/credentials.js';
+import { percentDecoded } from '#secrets/encodings.js';
 import type { OwnFormat } from '#secrets/own-formats.js';
 import { Rejection } from '../errors.js';
 import type { JsonObject } from '../http/json-object.js';
@@ -247,7 +247,7 @@ class BodyScan {
  * not count. Base64 does, because a stray newline or a second encoding in it is a common fault.
  */
 function identityOf({ value }: Secret, written: string): string {
-  return isPrivateKey(written) || unescape(written) === value ? value : written;
+  return isPrivateKey(written) || percentDecoded(written) === value ? value : written;
 }
 
 function isPrivateKey(written: string): boolean {
