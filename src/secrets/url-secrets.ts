@@ -19,6 +19,9 @@ const PASSWORD_CHANGES_MIN = 3;
 const SENTRY_HOST = /@[\w.-]{0,128}sentry/y;
 /** The signature of a shared access signature in Azure, which can be valid for years. */
 const WITH_SIGNATURE = /:\/\/[^\s:"']{1,1024}?[?&]sig=([\w%+/=]{40,128})/y;
+/** Go's MySQL driver takes `user:password@tcp(host)`, which has no scheme. */
+const BEFORE_PROTOCOL = /(?<=[\s"'`=][\w.-]{1,64}:([^\s"'`:]{8,128}))@/y;
+const PROTOCOL = '@tcp(';
 const KIND = 'URL password';
 
 export function urlSecretsIn(text: string): LocatedCredential[] {
@@ -30,6 +33,13 @@ export function urlSecretsIn(text: string): LocatedCredential[] {
     if (other !== undefined && other.end > (remote?.end ?? 0)) found.push(other);
     const signature = signatureAt(text, at);
     if (signature !== undefined) found.push(signature);
+  }
+  for (let at = text.indexOf(PROTOCOL); at >= 0; at = text.indexOf(PROTOCOL, at + 1)) {
+    const value = matchAt(text, at, BEFORE_PROTOCOL)?.[1] ?? '';
+    const origin = originOf(value);
+    if (origin === undefined) continue;
+    const flags = { needsContext: origin === 'random', needsContentGuard: true };
+    found.push({ kind: KIND, value, start: at - value.length, end: at, ...flags });
   }
   return found;
 }

@@ -48,3 +48,8 @@ t.test('a text with very many secrets yields them all', async (t) => {
   const text = `pw=7${randomText('many', 31)}\n`.repeat(150_000);
   t.equal(locateCredentials(text).length, 150_000);
 });
+
+t.test('a field between a name and its value can be read in only one way', async (t) => {
+  // With several ways, this text would take days.
+  t.strictSame(locateCredentials('key type '.repeat(5_000)), []);
+});

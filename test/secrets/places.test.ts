@@ -166,9 +166,32 @@ t.test('ordinary text in the same places is no secret', async (t) => {
     'password: "%(db2_Pw9_X)s"',
     '#define CKF_TOKEN_PRESENT 0x0000a0f1UL',
     'github.com/acme/gopass v0.0.0-20210920133722-c8aef6fb66ef',
+    'pub secret: X25519Key,',
+    'const secret = buffer256;',
+    'existingSecret: postgres15',
+    '* fix-auth 8f4b7f8e1c2d Add login',
+    '"primaryKey": "01HZX3K9M2Q7V5T8W4N6B1C0DE"',
+    'dsn := fmt.Sprintf("%s:%s@tcp(%s)/shop", user, password, host)',
     'docker run -p 127.0.0.1:8080:80/tcp shop',
   ]) {
     t.strictSame(replaced(text), [], text);
+  }
+});
+
+t.test('a value is found whole, whatever symbols it has', async (t) => {
+  for (const [before = '', value, after = ''] of [
+    ['DB_PASSWORD=', `${SECRET}&zq=7Yb`],
+    ['A=1\nDB_PASSWORD=', `${SECRET}&&7Yb`],
+    ['DB_PASSWORD=', `k3j9x2:${SECRET}`],
+    ['sync_api_token: ', SECRET],
+    ['dsn := "shop:', SECRET, '@tcp(db:3306)/shop"'],
+  ]) {
+    const found = locateCredentials(`${before}${value}${after}`);
+    t.strictSame(
+      found.map((one) => one.value),
+      [value],
+      before,
+    );
   }
 });
 

@@ -48,7 +48,7 @@ export const findingAuditEvents = {
     restore: { harmless: 'The value is treated as a secret again.' },
   },
   'finding.unmarked': {
-    when: 'A value lost its mark as harmless.',
+    when: 'A value lost its mark as harmless, and its finding is open.',
     by: ['admin', 'user'],
     data: MARK,
     sentence: '{by} removed the mark of a harmless value ({secretKind})',

@@ -44,6 +44,11 @@ function historyOf(one: Received<typeof finding>, isHidden: boolean): [string, s
   return [['sent', `from ${source} to ${providersText(one)} at ${foundAt}`]];
 }
 
+/** The newest comes last, next to the prompt. */
+function byTime(one: Received<typeof finding>, other: Received<typeof finding>): number {
+  return one.foundAt.localeCompare(other.foundAt);
+}
+
 function scopeOf({ harmless, user, agent }: Received<typeof finding>): string {
   return harmless?.everyone ? 'everyone' : (user ?? `the agent ${agent}`);
 }
@@ -72,8 +77,10 @@ const LIST: CommandSpec = {
         value,
         limit,
         (items) =>
-          items.map((one) => findingText(one, isHidden)).join('\n') ||
-          `${EMPTY_LISTS[state ?? 'open']}\n`,
+          items
+            .toSorted(byTime)
+            .map((one) => findingText(one, isHidden))
+            .join('\n') || `${EMPTY_LISTS[state ?? 'open']}\n`,
       );
       return { value, text };
     };
@@ -97,7 +104,7 @@ const CLOSE: CommandSpec = {
         await api.call('POST /api/v1/secret-findings/{id}/close', input),
       );
       const effect = value.harmless
-        ? ` Gateways neither hide nor report it for ${scopeOf(value)}.`
+        ? ` For ${scopeOf(value)}, gateways now send it unchanged, and do not report it.`
         : '';
       const text = printable(`Closed the ${value.kind} as ${resolution}.${effect}`);
       return { value, text: `${text}\n` };
@@ -116,7 +123,8 @@ const UNMARK: CommandSpec = {
         await api.call('DELETE /api/v1/secret-findings/{id}/harmless', { path: { id } }),
       );
       const text = printable(`Removed the mark of the ${value.kind} for ${scopeOf(value)}.`);
-      return { value, text: `${text}\n` };
+      const advice = 'A provider may have received it, so its finding is open until you rotate it.';
+      return { value, text: `${text} ${advice}\n` };
     },
 };
 

@@ -82,7 +82,7 @@ export function unmark(
   const known = marks.find((one) => one.id === id);
   const isOwn = known?.user === ofUser && !known?.harmless?.everyone;
   if (known === undefined || (ofUser !== undefined && !isOwn)) {
-    throw problemError(findingProblems.finding_not_found);
+    throw problemError(findingProblems.finding_not_found, 'It has no mark that you can remove.');
   }
   const others = marks.filter((one) => one !== known);
   putMarks(unit, owner, others);

@@ -3,7 +3,7 @@ import { problems } from '#runtime/problem.js';
 export const findingProblems = problems({
   finding_not_found: {
     status: 404,
-    title: 'No such finding',
+    title: 'No finding allows this change',
     meaning: 'No finding with this ID allows the change, or the finding belongs to another user.',
     usualCause:
       'It has been closed already, or it is only hidden. `halo finding` lists the open ones.',

@@ -171,7 +171,12 @@ export function closeFinding(unit: OpenUnitOfWork, input: CloseFinding): Finding
   const marked = MARKS.get(unit, owner)?.filter(isWanted).map(withoutFingerprint).at(0);
   const finding =
     open ?? (resolution === 'harmless' ? (marked ?? hidden.find(isWanted)) : undefined);
-  if (finding === undefined) throw problemError(findingProblems.finding_not_found);
+  if (finding === undefined) {
+    const detail = hidden.some(isWanted)
+      ? 'This secret was hidden, and needs no rotation.'
+      : undefined;
+    throw problemError(findingProblems.finding_not_found, detail);
+  }
   if (fingerprints === undefined) {
     if (open !== undefined && !isForEveryone) return finding;
     throw problemError(findingProblems.finding_not_markable);
@@ -194,14 +199,18 @@ function closeOpen(unit: OpenUnitOfWork, finding: Finding, { resolution, by }: C
   unit.evidence.record({ kind: 'finding.closed', by, data });
 }
 
-/** Removes a value's mark, after which the value can cause a finding again. */
+/** Removes a value's mark, and opens its finding, because gateways have sent it meanwhile. */
 export function unmarkValue(unit: OpenUnitOfWork, input: UnmarkValue): Finding {
-  const finding = unmark(unit, input);
+  const unmarked = unmark(unit, input);
+  const { harmless: _, place: __, ...finding } = unmarked;
   const owner = ownerIdIn(finding.id);
   const closed = CLOSED.get(unit, owner) ?? [];
   const others = closed.filter((id) => id !== finding.id);
   if (others.length < closed.length) putList(unit, CLOSED, owner, others);
-  return finding;
+  const open = (OPEN.get(unit, owner) ?? []).filter(({ id }) => id !== finding.id);
+  const isFull = open.length >= OPEN_FINDINGS_MAX;
+  OPEN.put(unit, owner, isFull ? markedIncomplete(open) : [...open, finding]);
+  return unmarked;
 }
 
 /** An empty list has no document, because a page of documents must not come up short of items. */

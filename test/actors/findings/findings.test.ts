@@ -135,7 +135,7 @@ onEachBackend(
     await Promise.all([mark(own, false), mark(ofBob, false)]);
     t.not((await two.ask(secretFindings).fingerprintKey())?.version, version);
     t.strictSame([await unmark(ofBob), await unmark(own), await unmark(own)], [404, 200, 404]);
-    await note(one, 'ann', 'a', [OLD_KEY], true);
+    matches(t, await list(two, 'ann'), [{ id: own!.id, harmless: undefined }], 'it is open');
     await mark(own, true);
     await mark(own, false);
     t.equal(await unmark(own), 404, 'a mark for everyone is an administrator’s');

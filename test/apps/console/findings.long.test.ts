@@ -46,8 +46,12 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
       const server = await startConsoleServer(t);
       const { token } = await server.createGateway('one');
       const origin = { user: 'bob', tool: 'Read', place: '<b>fixture.js', provider: 'openai' };
-      const body = { ...origin, kind: 'npm token', hidden: true, digest: 'a'.repeat(64) };
-      const report = () => server.call('POST', '/api/v1/secret-findings', { token, body });
+      const body = { ...origin, kind: 'npm token', hidden: true };
+      const report = (digit = 'a') =>
+        server.call('POST', '/api/v1/secret-findings', {
+          token,
+          body: { ...body, digest: digit.repeat(64) },
+        });
       const confirm = async ({ page }: ConsoleTab, name: string, scope?: string) => {
         await page.getByRole('button', { name }).click();
         if (scope !== undefined) await page.getByLabel('Harmless in').selectOption(scope);
@@ -61,8 +65,9 @@ if (requireInstalled(t, 'chromium', hasChromium())) {
       await confirm(own, 'Mark as harmless');
       await own.sees('This user’s calls');
       await confirm(own, 'Remove mark');
+      await own.sees('Secrets to rotate');
 
-      await report();
+      await report('b');
       const admin = await ConsoleTab.signIn(chromium, server, 'olga', 'ops');
       await admin.load('/findings');
       await confirm(admin, 'Mark as harmless', 'everyone');

@@ -5,7 +5,7 @@ import { PATHS, requestFor } from '#test/fixtures/gateway/client.js';
 import { GatewaySite, WITHIN_MS } from '#test/fixtures/gateway/site.js';
 import { StandIn } from '#test/fixtures/gateway/stand-in.js';
 import { gitHubToken, randomText } from '#test/fixtures/generated-secrets.js';
-import { matches } from '#test/fixtures/match.js';
+import { containing, matches } from '#test/fixtures/match.js';
 import { eventually } from '#test/fixtures/programs/halo-server.js';
 import { InterceptingProxy } from '#test/fixtures/releases/intercepting-proxy.js';
 import { PLACEHOLDER, TAG } from './fixtures/hiding.js';
@@ -221,12 +221,12 @@ t.test('a session gets one line about its own secrets, with their file', async (
   await read(guarded, 'hiding');
   await read(unguarded, 'leaking');
   await eventually(async () => (await list('open')).length === 3, WITHIN_MS, 'the findings');
-  const start = 'A secret (GitHub token) in “shop/.env” and 2 more';
+  const start = 'A secret (GitHub token) in “shop/.env”';
   matches(t, await notices('hiding'), [
-    { session: 'hiding', text: `${start} were hidden from the model. No rotation is needed:` },
+    { session: 'hiding', text: containing(`${start} was hidden from the model (3 in this`) },
   ]);
   const advice = 'Rotate them, then close the findings:';
-  const text = `${start} reached the model provider anthropic. ${advice}`;
+  const text = `${start} and 2 more reached the model provider anthropic. ${advice}`;
   matches(t, await notices('leaking'), [{ session: 'leaking', text }]);
   t.strictSame(await notices('another'), []);
   matches(t, await notices(), [{ text }], 'the status lists every leak');
@@ -265,7 +265,7 @@ t.test('a value marked as harmless is neither hidden nor reported, until unmarke
 
   await server.admin('DELETE', `${path}/harmless`);
   await eventually(async () => !(await isSentBy(ann.guarded)), WITHIN_MS, 'the removal');
-  await ann.until('hidden');
+  matches(t, await ann.list('open'), [{ id }], 'the provider got it while it was marked');
   for (const kind of ['finding.marked', 'finding.unmarked']) {
     const records = async () => (await server.admin('GET', `/api/v1/audit?kind=${kind}`)).text;
     await eventually(async () => (await records()).includes(id), WITHIN_MS, kind);

@@ -368,6 +368,8 @@ t.test('a finding names the file or the command, without its other arguments', a
     [{ command: `KEY=${PASSWORD} printenv` }, undefined],
     [{ command: 'echo sesame | docker login' }, 'echo …'],
     [{ command: `grep -n ${PASSWORD}.abc ~/.netrc` }, 'grep … ~/.netrc'],
+    [{ path: `/a\u2028b/${'x'.repeat(70)}.env` }, `a b/${'x'.repeat(70)}.env`],
+    [{ path: `${'😀'.repeat(90)}.env` }, `…${'😀'.repeat(76)}.env`],
     [{ command: 7 }, undefined],
   ] as const) {
     const asText = { type: 'function_call', call_id: 'a', arguments: JSON.stringify(input) };
@@ -376,6 +378,15 @@ t.test('a finding names the file or the command, without its other arguments', a
       t.equal(hide({ input: [call, result] }).secrets[0]?.place, place);
     }
   }
+  const input = [
+    {
+      type: 'custom_tool_call',
+      call_id: 'a',
+      input: `await tools.exec_command({cmd: 'cat .env'})`,
+    },
+    { type: 'custom_tool_call_output', call_id: 'a', output: TOKEN },
+  ];
+  t.equal(hide({ input }).secrets[0]?.place, 'cat .env', 'in a script of Codex');
 });
 
 t.test('in any mix of the corpus, no byte outside a secret changes', async (t) => {

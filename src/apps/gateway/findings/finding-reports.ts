@@ -5,7 +5,6 @@
  * the reports again.
  */
 import { operation } from '#client/api/operations.js';
-import { hasOnlyUnknownFields } from '#client/api/unknown-fields.js';
 import { type FindingReport, OPEN_FINDINGS_MAX } from '#client/secret-findings.js';
 import type { ServerCalls } from '#client/transport/server-calls.js';
 import { RecentMap } from '#runtime/collections/recent-map.js';
@@ -43,9 +42,9 @@ export class FindingReports {
         retryMs: RETRY_MS,
         send: async ([report], signal) => {
           const result = await send(report, signal);
-          // During a rolling upgrade, a finding matters more than its optional place.
-          const isTooNew = result.isOk === false && hasOnlyUnknownFields(result.body);
-          return isTooNew ? send({ ...report, place: undefined }, signal) : result;
+          // A finding matters more than its place, which a server of an older release rejects.
+          const isInvalid = result.isOk === false && result.body.code === 'validation_failed';
+          return isInvalid && report.place ? send({ ...report, place: undefined }, signal) : result;
         },
         settled: ([report], result) =>
           this.noteOutcome(report, result.isOk && result.body.isFull !== true),

@@ -19,6 +19,9 @@ const SUBCOMMAND = /^[a-z][a-z-]{0,19}$/;
 const WITH_PATHS = /^(?:awk|bat|cat|diff|Get-Content|grep|head|jq|less|nl|rg|sed|tail|type|yq)$/;
 /** A pattern to search for can be a secret, so a name without a directory must be a plain one. */
 const PATH = /^(?:(?:[\w.~-]{0,30}\/){1,6}[\w.-]{0,30}\.|[a-z._/~-]{0,50}[./])[a-z]{1,12}$/;
+/** Codex's `exec` tool takes JavaScript, in which the command is a string. */
+const COMMAND_IN_SCRIPT = /\bcmd["']?\s*:\s*(["'`])(.{1,1000}?)\1/;
+const CONTROL = /[\p{Cc}\p{Zl}\p{Zp}]/gu;
 const OMITTED = '…';
 
 /** `call` is a tool call of any of the three APIs. Returns undefined for an unknown shape. */
@@ -27,19 +30,20 @@ export function placeOf(call: Readonly<Record<string, unknown>>): string | undef
   const path = PATH_FIELDS.map((name) => given[name]).find((value) => typeof value === 'string');
   const command = COMMAND_FIELDS.map((name) => commandText(given[name])).find(Boolean);
   const place = command === undefined ? path && endOf(path) : shortened(command);
-  return (
-    place
-      ?.replace(/\p{Cc}/gu, ' ')
-      .slice(0, PLACE_LENGTH_MAX)
-      .toWellFormed() || undefined
-  );
+  const characters = [...(place ?? '').replace(CONTROL, ' ').toWellFormed()];
+  if (characters.length <= PLACE_LENGTH_MAX) return characters.join('') || undefined;
+  // A path ends with its file's name, and a command begins with its program.
+  return command === undefined
+    ? OMITTED + characters.slice(-PLACE_LENGTH_MAX).join('')
+    : characters.slice(0, PLACE_LENGTH_MAX).join('') + OMITTED;
 }
 
 function argumentsOf(call: Readonly<Record<string, unknown>>): Readonly<Record<string, unknown>> {
   const { input, action, function: called } = call;
   const given = (isRecord(called) ? called : call)['arguments'] ?? input ?? action;
   if (typeof given !== 'string') return isRecord(given) ? given : {};
-  return (given.length <= ARGUMENTS_LENGTH_MAX && parseObject(given)) || {};
+  const text = given.slice(0, ARGUMENTS_LENGTH_MAX);
+  return parseObject(text) ?? { cmd: COMMAND_IN_SCRIPT.exec(text)?.[2] };
 }
 
 /** A command is a text, or a list of words such as `bash -lc SCRIPT`. */

@@ -80,11 +80,12 @@ function leakNotice(group: Group, isIncomplete: boolean): Notice {
 
 /** Its ID differs from the finding's, so that a later leak of the secret gets its own notice. */
 function hiddenNotice(group: Group): Notice {
-  const [{ id, session, foundAtMs }] = group;
-  const verb = plural(group.length, 'was', 'were');
+  const [newest] = group;
+  const { id, session, foundAtMs } = newest;
+  const total = group.length > 1 ? ` (${group.length} in this session)` : '';
   return {
     id: `hidden ${id}`,
-    text: `${secretsText(group)} ${verb} hidden from the model. No rotation is needed:`,
+    text: `${secretsText([newest])} was hidden from the model${total}. No rotation is needed:`,
     path: HIDDEN_SCREEN,
     expiresAtMs: foundAtMs + HIDDEN_NOTICE_MS,
     ...(session !== undefined && { session }),

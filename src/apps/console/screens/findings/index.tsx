@@ -88,11 +88,14 @@ function markHarmless(finding: Finding, isAdmin: boolean): Action {
 }
 
 function unmark(finding: Finding): Action {
+  const scope = finding.harmless?.everyone ? 'everyone' : (finding.user ?? finding.agent);
   return {
     title: 'Remove the mark',
     verb: 'Remove mark',
-    target: [finding.kind, `From ${sourceText(finding)}`],
-    effect: 'Gateways hide and report this value again.',
+    target: [finding.kind, `From ${sourceText(finding)}, marked for ${scope}`],
+    effect:
+      'Gateways hide and report this value again. A provider may have received it, so its ' +
+      'finding is opened.',
     request: () =>
       api('DELETE /api/v1/secret-findings/{id}/harmless', { path: { id: finding.id } }),
     done: 'Removed the mark',
@@ -154,6 +157,11 @@ const HARMLESS: readonly Column<Finding>[] = [
   ],
   ACTIONS,
 ];
+const SEARCH = {
+  placeholder: 'Secret, file, user or agent',
+  textsOf: ({ kind, place, user, agent }: Finding) => [kind, place, user, agent],
+};
+const byAge = (one: Finding, other: Finding) => other.foundAt.localeCompare(one.foundAt);
 const CARDS = {
   open: ['Secrets to rotate', ADVICE, DETAILS],
   hidden: ['Hidden secrets', 'A gateway replaced each of these, so none needs rotation.', HIDDEN],
@@ -170,13 +178,15 @@ function FindingsCard(props: {
   const [title, note, details] = CARDS[state];
   const cursor = `${state}-findings-cursor` as const;
   const list = useList(api('GET /api/v1/secret-findings', { query: { state, user } }), cursor);
+  const newestFirst = list.data && { ...list.data, items: list.data.items.toSorted(byAge) };
   if (empty === null && !list.data?.items.length) return null;
   return (
     <Card title={title} note={note}>
       <List
-        of={list}
+        of={{ ...list, data: newestFirst }}
         label={title}
         cursor={cursor}
+        search={state === 'open' ? undefined : SEARCH}
         columns={[SECRET, ...(user === undefined ? [USER] : []), ...details]}
         keyOf={({ id }) => id}
         empty={empty}
@@ -208,10 +218,7 @@ export function Findings(): VNode {
         <List
           of={useList(api('GET /api/v1/secret-findings'))}
           sorts={{ User: ({ user }) => user, Found: ({ foundAt }) => timeOf(foundAt) }}
-          search={{
-            placeholder: 'Secret, user or agent',
-            textsOf: ({ kind, user, agent }) => [kind, user, agent],
-          }}
+          search={SEARCH}
           label="Open findings"
           columns={[SECRET, USER, ...DETAILS]}
           keyOf={({ id }) => id}
@@ -222,8 +229,8 @@ export function Findings(): VNode {
           }
         />
       </Card>
-      <FindingsCard state="hidden" />
       <FindingsCard state="harmless" />
+      <FindingsCard state="hidden" />
     </Page>
   );
 }
