@@ -178,12 +178,13 @@ function FindingsCard(props: {
   const [title, note, details] = CARDS[state];
   const cursor = `${state}-findings-cursor` as const;
   const list = useList(api('GET /api/v1/secret-findings', { query: { state, user } }), cursor);
-  const newestFirst = list.data && { ...list.data, items: list.data.items.toSorted(byAge) };
+  const { data } = list;
+  const newestFirst = data && { ...list, data: { ...data, items: data.items.toSorted(byAge) } };
   if (empty === null && !list.data?.items.length) return null;
   return (
     <Card title={title} note={note}>
       <List
-        of={{ ...list, data: newestFirst }}
+        of={newestFirst ?? list}
         label={title}
         cursor={cursor}
         search={state === 'open' ? undefined : SEARCH}
