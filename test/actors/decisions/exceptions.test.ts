@@ -117,3 +117,17 @@ onEachBackend('an exception needs a second person, and ends', WANTED, async (one
     await one.ask(directory).reinstate({ user: 'ann', ...BOSS });
   });
 });
+
+onEachBackend('an exception does not lift the guard of secrets', WANTED, async (one, two, t) => {
+  await grant(one, 'approve');
+  const input = hookInput('ann', 'unlisted -f');
+  const risks = [{ kind: 'rewrite', request: input.request }] as const;
+  const guarded = () => decide(two.ask, { ...input, hook: { ...input.hook!, risks } });
+  const asked = { hook: { confirm: true }, message: /remove a secret/ };
+  const first = await guarded();
+  matches(t, first, asked);
+  t.strictSame(first.reasons.slice(0, 2), ['confirm', 'secret_file_rewrite']);
+  t.equal(first.exceptable, undefined);
+  await grant(one, 'confirm');
+  matches(t, await guarded(), asked);
+});

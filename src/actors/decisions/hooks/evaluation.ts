@@ -28,7 +28,7 @@ import { agentOf } from '../owners.js';
 import type { ConfirmationsDraft } from './confirmations.js';
 import type { HookCall, HookOutcome, JobCall } from './contract.js';
 import { sqlRulesOnly } from './gateway-tools.js';
-import { guardedAction } from './secret-guard.js';
+import { guardedAction, withWarning } from './secret-guard.js';
 
 export interface Evaluator {
   readonly evaluation: Evaluation;
@@ -118,7 +118,9 @@ export function evaluateHook(
   );
   if (guarded === 'unknown') return { missing: { hiddenSecret: true } };
   // Observe mode enforces the guard, but none of the policy's own results.
-  const actions = guarded ? [...(observes ? [] : byPolicy), guarded] : byPolicy;
+  const actions = guarded
+    ? [...(observes ? [] : byPolicy).map((one) => withWarning(one, guarded.verdict)), guarded]
+    : byPolicy;
   const canConfirm = !isJob && call.canConfirm;
   const lead =
     blocked ??

@@ -35,6 +35,19 @@ export function guardedAction(
   return undefined;
 }
 
+/**
+ * Adds the guard's warning to an action for which a rule asks too. Only one verdict is shown, and
+ * the user must learn both reasons. No exception is offered then, because none lifts the guard.
+ */
+export function withWarning(action: Evaluated, guard: Verdict): Evaluated {
+  const { verdict } = action;
+  if (verdict.result !== 'confirm' && verdict.result !== 'needs_approval') return action;
+  const message = [guard.message, verdict.message].filter(Boolean).join(' ');
+  // The rules of an approval select its approvers, so the guard is not among them.
+  const rules = verdict.result === 'confirm' ? [...verdict.rules, ...guard.rules] : verdict.rules;
+  return { ...action, verdict: { ...verdict, rules, message } };
+}
+
 function verdictOf({ kind, read }: SecretRisk): Verdict {
   if (kind === 'openShell') return SECRET_VERDICTS.openShell;
   return SECRET_VERDICTS[read === undefined ? 'byContent' : 'byName'][kind];
