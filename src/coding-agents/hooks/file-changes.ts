@@ -42,6 +42,8 @@ export interface CopyOptions extends NameFilter {
   readonly keepsTarget?: boolean;
   /** A link at the target is replaced, and not the file that it leads to. */
   readonly replacesLink?: boolean;
+  /** A missing folder around the target is created. Otherwise the copy fails. */
+  readonly createsFolder?: boolean;
   /** Whether the target is the copy's folder. Default: if it is an existing directory. */
   readonly isIntoFolder?: boolean | undefined;
 }
@@ -53,6 +55,8 @@ export interface Discard {
   readonly kinds: readonly Change[];
   /** Git's pathspecs. Without any, the command applies to all files. */
   readonly paths: readonly string[];
+  /** If set, the command overwrites the files that this commit has and the index lacks. */
+  readonly commit?: string;
   /** Set for `git clean`. */
   readonly clean?: { readonly hasFolders: boolean; readonly except: readonly string[] } | undefined;
 }
@@ -62,6 +66,8 @@ export interface ChangedPath {
   readonly path: string;
   /** The path is in a temporary directory, where only scratch copies are expected. */
   readonly isTemporary: boolean;
+  /** The path starts with a part that is known only at run time. */
+  readonly isUnknown?: boolean;
 }
 
 export type FileChange =

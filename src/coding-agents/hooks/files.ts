@@ -305,7 +305,8 @@ export class Files {
   private addPatchChange(kind = '', file: Text, section: string, previousName = ''): void {
     const { changes } = this;
     if (kind === 'Move to') {
-      changes.copy({ value: previousName.trim(), computed: false }, file, { moves: true });
+      const previous = { value: previousName.trim(), computed: false };
+      changes.copy(previous, file, { moves: true, createsFolder: true });
     }
     if (kind === 'Delete File') changes.delete(file, { isTree: false });
     else if (kind === 'Add File') changes.replace(file, [{ text: addedText(section) }]);
@@ -321,7 +322,8 @@ export class Files {
       .filter(({ value }) => !STREAM.test(value) && !this.paths.isForeign(value))
       .map((path) => {
         const place = this.placeOf({ ...path, value: this.paths.real(path.value) });
-        return { path: path.value, isTemporary: place === 'temporary' };
+        const isTemporary = place === 'temporary';
+        return { path: path.value, isTemporary, isUnknown: path.tail !== undefined };
       });
   }
 

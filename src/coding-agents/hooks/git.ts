@@ -14,7 +14,7 @@ import type { Change, Repositories, Text } from './files.js';
 
 /** Where a command runs. */
 export interface GitLocation {
-  readonly changes: Pick<FileChanges, 'discard'>;
+  readonly changes: Pick<FileChanges, 'discard' | 'delete'>;
   /** The possible directories after changing to each of `steps`. Undefined if they are unknown. */
   after(steps: readonly Text[]): readonly string[] | undefined;
   exists(path: Text): boolean;
@@ -37,6 +37,8 @@ interface GitCommand {
   readonly operands: readonly Text[];
   /** The patterns of the files that `git clean` leaves alone. */
   readonly excluded: readonly string[];
+  /** The value of `--source`, with which `git restore` names a commit. */
+  readonly source: Text | undefined;
   /** The operands after `--`. Undefined without that marker. */
   readonly paths: readonly Text[] | undefined;
 }
@@ -80,6 +82,8 @@ export class GitCommands {
     const command = parsed(args);
     if (command.name === 'push') return this.pushes(command, hasMoreArguments);
     const discardsWork = this.discards(command, hasMoreArguments);
+    this.noteOverwrites(command);
+    this.noteRemovedWorktree(command);
     const first = command.operands[0]?.value ?? '';
     if (command.name === 'stash' && ['pop', 'apply'].includes(first)) this.hasUnstashed = true;
     if (command.name === 'stash' && !hasMoreArguments) this.noteStash(command, hasSucceeded);
@@ -91,6 +95,31 @@ export class GitCommands {
       this.switchedTo = branch?.computed === false ? branch.value : ANY_BRANCH;
     }
     return [{ discardsWork }];
+  }
+
+  /** Records that checking out a commit overwrites its files, even those that are ignored now. */
+  private noteOverwrites(command: GitCommand): void {
+    const { name, options, operands, steps } = command;
+    const has = (...names: string[]): boolean => names.some((one) => options.has(one));
+    const isRestore = name === 'restore' && (has('-W', '--worktree') || !has('-S', '--staged'));
+    const isCheckout = ['checkout', 'switch'].includes(name) || (name === 'reset' && has('--hard'));
+    if (!isRestore && !isCheckout) return;
+    const commit = isRestore ? command.source : operands[0];
+    if (!commit || commit.computed || !steps || this.location.isTemporary(steps)) return;
+    if (this.stash?.hasSucceeded() && this.stash.kinds.includes('ignored')) return;
+    const paths = pathspecsOf([...operands.slice(isRestore ? 0 : 1), ...(command.paths ?? [])]);
+    for (const directory of this.location.after(steps) ?? []) {
+      this.location.changes.discard({ directory, kinds: [], paths, commit: commit.value });
+    }
+  }
+
+  /** Records the deletion of a worktree, whose ignored files Git deletes even without `--force`. */
+  private noteRemovedWorktree({ name, operands, paths = [], steps }: GitCommand): void {
+    const [verb, worktree] = [...operands, ...paths];
+    if (name !== 'worktree' || verb?.value !== 'remove' || !steps || !worktree) return;
+    for (const value of this.location.after([...steps, worktree]) ?? []) {
+      this.location.changes.delete({ value, computed: false }, { isTree: true });
+    }
   }
 
   /** Records a `git stash` that saves every change of a known directory. */
@@ -184,12 +213,9 @@ export class GitCommands {
   private hasChanges(command: GitCommand, kinds: Change[], paths: readonly Text[]): boolean {
     if (command.steps && this.location.isTemporary(command.steps)) return false;
     const directories = command.steps && this.location.after(command.steps);
-    if (!directories || this.hasUnstashed || command.options.has('--recurse-submodules')) {
-      return true;
-    }
-    const isKnown = paths.every(({ value, computed }) => !computed && !value.startsWith('~'));
-    const names = isKnown ? paths.map(({ value }) => value) : [];
-    const stash = this.stash?.hasSucceeded() ? this.stash : undefined;
+    if (!directories) return true;
+    const names = pathspecsOf(paths);
+    const stash = !this.hasUnstashed && this.stash?.hasSucceeded() ? this.stash : undefined;
     const discards = directories.flatMap((directory) => {
       const unsaved = kinds.filter(
         (kind) => directory !== stash?.directory || !stash.kinds.includes(kind),
@@ -199,6 +225,7 @@ export class GitCommands {
     const hasFolders = command.options.has('-d');
     const clean = command.name === 'clean' ? { hasFolders, except: command.excluded } : undefined;
     for (const discard of discards) this.location.changes.discard({ ...discard, clean });
+    if (this.hasUnstashed || command.options.has('--recurse-submodules')) return true;
     return discards.some((one) => this.repositories.hasChanges(one.directory, one.kinds, names));
   }
 
@@ -271,7 +298,12 @@ function parsed(args: readonly Text[]): GitCommand {
     if (/^(?:-[a-zA-Z]*e|--exclude)$/.test(rest[index - 1]?.value ?? '')) return value;
     return /^(?:--exclude=|-e)(.+)/s.exec(value)?.[1] ?? [];
   });
-  const command = { name, steps, options, operands, excluded };
+  const [source] = rest.flatMap((arg, index) => {
+    if (/^(?:-s|--source)$/.test(rest[index - 1]?.value ?? '')) return arg;
+    const value = /^(?:--source=|-s)(.+)/s.exec(arg.value)?.[1];
+    return value === undefined ? [] : { value, computed: arg.computed };
+  });
+  const command = { name, steps, options, operands, excluded, source };
   for (const [index, arg] of rest.entries()) {
     const { value } = arg;
     if (value === '--') return { ...command, paths: rest.slice(index + 1) };
@@ -281,6 +313,12 @@ function parsed(args: readonly Text[]): GitCommand {
     isValue = valued?.includes(value.replace(/^-[dfqxX]+e$/, '-e')) ?? false;
   }
   return { ...command, paths: undefined };
+}
+
+/** Returns no pathspec, which selects all files, if any path is known only at run time. */
+function pathspecsOf(paths: readonly Text[]): string[] {
+  const isKnown = paths.every(({ value, computed }) => !computed && !value.startsWith('~'));
+  return isKnown ? paths.map(({ value }) => value) : [];
 }
 
 function textOf(words: readonly Text[]): string {

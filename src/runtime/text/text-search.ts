@@ -6,7 +6,7 @@
  */
 
 /** Shorter strings are ignored, because they would leave the search nothing to skip. */
-const SEARCHED_LENGTH_MIN = 6;
+export const SEARCHED_LENGTH_MIN = 6;
 /** A sample is half an anchor. Four characters would not tell many hexadecimal strings apart. */
 const ANCHOR_LENGTH_MAX = 16;
 const SLOTS_PER_SAMPLE = 32;

@@ -115,9 +115,16 @@ export class LocalRepositories implements Repositories {
   }
 
   /** The files and folders that a Git command would reset or delete, as far as that is known. */
-  discardedPaths({ directory, kinds, paths, clean }: Discard): string[] {
+  discardedPaths({ directory, kinds, paths, clean, commit }: Discard): string[] {
+    const repository = repositoryOf(directory) ?? directory;
+    if (commit !== undefined) {
+      // Git would read such a name as an option.
+      if (commit.startsWith('-')) return [];
+      const options = ['--cached', '--name-only', '-z', '--no-renames', '--diff-filter=D'];
+      const listed = this.git(directory, ['diff-index', ...options, commit, '--', ...paths]);
+      return listed?.split('\0').flatMap((name) => (name ? resolve(repository, name) : [])) ?? [];
+    }
     if (clean === undefined) {
-      const repository = repositoryOf(directory) ?? directory;
       return (this.status(directory, kinds, paths) ?? [])
         .filter((entry) => kinds.some((kind) => STATUS[kind].test(entry)))
         .map((entry) => resolve(repository, entry.slice(3)));

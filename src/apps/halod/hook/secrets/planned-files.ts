@@ -31,6 +31,10 @@ export interface PlannedFile {
   readonly isTemporary: boolean;
   /** The call also resets Git's index, which therefore cannot restore the file. */
   readonly resetsIndex?: boolean;
+  /** The commit from which Git takes the new content. */
+  readonly commit?: string | undefined;
+  /** Writing the file can fail, as with an unset variable for its path, so it is no backup. */
+  readonly isUncertain?: boolean | undefined;
 }
 
 type Step<Kind> = Extract<FileChange, { kind: Kind }>;
@@ -46,9 +50,20 @@ export class PlannedFiles {
     private readonly repositories: LocalRepositories,
   ) {}
 
+  /** The sources of all files that are certain to be written. */
+  get keptSources(): Source[] {
+    const certain = this.files.values().filter(({ isUncertain }) => !isUncertain);
+    return [...new Set(certain.flatMap(({ sources }) => sources))];
+  }
+
+  /** Returns what a real path would hold after the changes so far. */
+  sourcesOf(path: string): readonly Source[] {
+    return this.files.get(path)?.sources ?? [path];
+  }
+
   apply(change: FileChange): void {
     if (change.kind === 'discard') this.discard(change);
-    else if (change.kind === 'folder') this.newFolders.add(change.path);
+    else if (change.kind === 'folder') this.addFolder(change.path);
     else if (change.kind === 'copy') this.copy(change);
     else if (change.kind === 'delete') this.delete(change);
     else this.write(change);
@@ -61,10 +76,13 @@ export class PlannedFiles {
       const before = this.sourcesOf(path);
       if (change.kind === 'edit') {
         if (change.backup) this.set(path + change.backup, { sources: before, isTemporary });
-        this.set(path, { sources: [{ input: before, edit: change.edit }], isTemporary });
+        const sources = [{ input: before, edit: change.edit }];
+        this.set(path, { sources, isTemporary, isUncertain: this.files.get(path)?.isUncertain });
       } else {
         const sources = change.kind === 'append' ? [...new Set([...before, ...added])] : added;
-        this.set(path, { sources, isTemporary });
+        // A file tool creates the file's folder, whereas a redirection fails without it.
+        const lacksFolder = change.kind === 'append' && !this.hasFolder(dirname(path));
+        this.set(path, { sources, isTemporary, isUncertain: change.isUnknown || lacksFolder });
       }
     }
   }
@@ -82,20 +100,23 @@ export class PlannedFiles {
   }
 
   private copy(change: Step<'copy'>): void {
-    const isIntoFolder =
-      change.isIntoFolder ?? (this.newFolders.has(change.path) || isDirectory(change.path));
+    const isIntoFolder = change.isIntoFolder ?? this.hasFolder(change.path);
+    if (change.createsFolder) this.addFolder(dirname(change.path));
     for (const source of this.matching(change.source.path)) {
       const target = isIntoFolder ? join(change.path, basename(source)) : change.path;
       if (!isDirectory(source)) {
         this.copyFile(source, target, change);
         continue;
       }
-      if (this.files.size > COPIED_FILES_MAX) continue;
+      const canCreate = change.isUnknown || this.hasFolder(dirname(change.path));
+      if (!canCreate || this.files.size > COPIED_FILES_MAX) continue;
       const folder = this.followed(source);
       const isListed = exists(target) || !this.trees.isGenerated(folder, true);
       const moves = change.moves === true && statsOf(source)?.isDirectory() === true;
       for (const file of this.filesBelow(folder, change, isListed)) {
-        this.copyFile(file, join(target, relative(folder, file)), { ...change, moves });
+        const copy = join(target, relative(folder, file));
+        this.addFolder(dirname(copy));
+        this.copyFile(file, copy, { ...change, moves });
       }
     }
   }
@@ -106,10 +127,17 @@ export class PlannedFiles {
     if (from === to || this.files.get(from)?.isDeleted) return;
     const kept = change.keepsTarget ? this.sourcesOf(to) : [];
     const sources = [...new Set([...kept, ...this.sourcesOf(from)])];
-    this.set(to, { sources, isTemporary: change.isTemporary });
+    const isUncertain = change.isUnknown || !this.hasFolder(dirname(to));
+    // A later step can still read an unknown path, such as the one that `mktemp` prints.
+    if (change.isUnknown || !isUncertain) {
+      this.set(to, { sources, isTemporary: change.isTemporary, isUncertain });
+    }
     if (!change.moves) return;
     const { isTemporary } = change.source;
-    this.set(this.inRealParent(source), { sources: [], isDeleted: true, isTemporary });
+    const moved = this.inRealParent(source);
+    // A move that fails leaves its source.
+    if (!isUncertain) this.set(moved, { sources: [], isDeleted: true, isTemporary });
+    else if (!this.files.has(moved)) this.set(moved, { sources: [moved], isTemporary });
   }
 
   private discard(change: Discard): void {
@@ -118,6 +146,7 @@ export class PlannedFiles {
       isDeleted: change.clean !== undefined,
       isTemporary: false,
       resetsIndex: change.kinds.includes('tracked'),
+      commit: change.commit,
     };
     for (const path of this.repositories
       .discardedPaths(change)
@@ -160,8 +189,14 @@ export class PlannedFiles {
     return [...new Set(sources)];
   }
 
-  private sourcesOf(path: string): readonly Source[] {
-    return this.files.get(path)?.sources ?? [path];
+  private addFolder(path: string): void {
+    if (this.hasFolder(path)) return;
+    this.newFolders.add(this.followed(path));
+    this.addFolder(dirname(path));
+  }
+
+  private hasFolder(path: string): boolean {
+    return this.newFolders.has(this.followed(path)) || isDirectory(path);
   }
 
   private set(path: string, file: PlannedFile): void {
