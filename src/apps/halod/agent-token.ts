@@ -11,7 +11,11 @@
  * hidden secret, the token declares that. The gateway can then hide secrets from the model.
  */
 
-import { guardTagIn, guardTagOf } from '#coding-agents/hooks/secret-placeholder.js';
+import {
+  guardsByContent,
+  guardTagIn,
+  guardTagOf,
+} from '#coding-agents/hooks/secret-placeholder.js';
 import { isCodingAgent } from '#coding-agents/names.js';
 import { PRODUCTS } from '#coding-agents/registry/product.js';
 import { payloadOf, unverifiedClaims } from '#runtime/jwt-payload.js';
@@ -66,6 +70,7 @@ export async function agentToken(
     const guard = isGuarded ? guardTagOf(device.identity.url) : undefined;
     const body = { agent, audiences: [MODEL_AUDIENCE], guard };
     const token = await device.agentToken(body, isUsable ? ATTEMPT_MS : undefined);
+    if (guardsByContent(token)) state.extendContentGuard(agent, expiryMsOf(token, device));
     if (!isSavedForGuardedSessions) state.saveToken(agent, token);
     return { token, isSaved: false };
   } catch (error) {

@@ -30,7 +30,7 @@ import { hasCode, whyUnreadable } from '#command-line/files/private-file.js';
 import { UsageError } from '#command-line/program/exit-codes.js';
 import { digestOf } from '#identity/secrets.js';
 import { replaceContent } from '#runtime/files/draft.js';
-import { parseJson } from '#runtime/json.js';
+import { isRecord, parseJson } from '#runtime/json.js';
 import { delay } from '#runtime/time/clock.js';
 import type { OwnFormat } from '#secrets/own-formats.js';
 import { type DirectoryLock, lockDirectory } from '#storage/file/directory/directory-lock.js';
@@ -83,6 +83,8 @@ const ALLOWS_OUTAGE = 'hook-allows-outage';
 const OBSERVES = 'hook-observes';
 /** The company's own formats of secrets. Hooks write it without the lock too. */
 const SECRET_FORMATS = 'hook-secret-formats.json';
+/** With an agent's name, the file of `contentGuardUntilMs`. It is written without the lock. */
+const CONTENT_GUARD = 'token-guard-';
 const FACTS = 'facts.d';
 /** The age at which a scratch file is removed. It is longer than any hook runs. */
 const SCRATCH_MS = 900_000;
@@ -225,7 +227,7 @@ export class StateDirectory {
   /** As of the server's last response to a hook. The next response repairs a damaged file. */
   get secretFormats(): readonly OwnFormat[] {
     const saved = parsed<unknown>(attempt(() => this.read(SECRET_FORMATS)) ?? '');
-    return Array.isArray(saved) ? saved : [];
+    return Array.isArray(saved) && saved.every(isOwnFormat) ? saved : [];
   }
 
   set secretFormats(formats: readonly OwnFormat[]) {
@@ -245,6 +247,19 @@ export class StateDirectory {
     } catch {
       return;
     }
+  }
+
+  /**
+   * When the last of an agent's tokens that declare the guard by content expires, or zero. The
+   * saved token cannot show this, because another session can replace it with an older server's.
+   */
+  contentGuardUntilMs(agent: string): number {
+    return Number(attempt(() => this.read(CONTENT_GUARD + agent))) || 0;
+  }
+
+  extendContentGuard(agent: string, untilMs: number): void {
+    if (untilMs <= this.contentGuardUntilMs(agent)) return;
+    attempt(() => this.write(CONTENT_GUARD + agent, `${untilMs}\n`));
   }
 
   /** The private key that makes enrollment safe to retry, in PEM. Created if missing or damaged. */
@@ -338,4 +353,15 @@ async function lockPipe(path: string): Promise<DirectoryLock> {
   await once(server, 'listening');
   server.unref();
   return { release: () => void server.close() };
+}
+
+/** Any alphabet is valid here, because a later server can send one that this release lacks. */
+function isOwnFormat(value: unknown): value is OwnFormat {
+  if (!isRecord(value)) return false;
+  const { name, prefix, alphabet, minLength, maxLength } = value;
+  return (
+    [name, prefix, alphabet].every((text) => typeof text === 'string' && text !== '') &&
+    [minLength, maxLength].every((length) => Number.isSafeInteger(length) && Number(length) >= 0) &&
+    Number(minLength) <= Number(maxLength)
+  );
 }

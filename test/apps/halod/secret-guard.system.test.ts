@@ -10,6 +10,7 @@ import { Company, Laptop } from './fixtures/laptop.js';
 import type { Canned } from './fixtures/machine.js';
 
 const SECRET = gitHubToken('guarded');
+const SECRETS = { '.env': SECRET, 'settings.txt': gitHubToken('settings') };
 const SETTINGS = Array.from({ length: 40 }, (_, at) => `SETTING_${at}=${'value'.repeat(4)}\n`).join(
   '',
 );
@@ -18,8 +19,8 @@ const OPEN_SHELL = /input of this shell/;
 
 async function newLaptop(company: Company) {
   const laptop = await new Laptop(company).enroll();
-  for (const file of ['.env', 'settings.txt']) {
-    laptop.write(`project/${file}`, `${SETTINGS}TOKEN=${SECRET}\n`);
+  for (const [file, secret] of Object.entries(SECRETS)) {
+    laptop.write(`project/${file}`, `${SETTINGS}TOKEN=${secret}\n`);
   }
   laptop.write('project/notes.txt', SETTINGS);
   for (const agent of ['claude-code', 'codex']) await laptop.must(`setup ${agent}`);
@@ -72,11 +73,13 @@ t.test('enforce mode asks before a secret is dropped, and only then', async (t) 
   matches(t, await rewrite(randomUUID(), 'own.txt'), REWRITE, 'the first call learns the formats');
   matches(t, await rewrite(randomUUID(), 'own.txt'), REWRITE);
   const dropping = '&replaces=0&drops=0&drops_by=rewrite';
-  t.strictSame(queries, ['&replaces=0', dropping, dropping], 'later calls know them');
+  t.strictSame(queries, ['&replaces=0', dropping], 'it is sent once, and the next call knows them');
+  laptop.write('.halod/hook-secret-formats.json', '[null]');
+  matches(t, await rewrite(randomUUID(), 'own.txt'), REWRITE, 'damaged formats are replaced');
 
-  for (const file of ['.env', 'settings.txt']) {
+  for (const [file, secret] of Object.entries(SECRETS)) {
     matches(t, await rewrite(randomUUID(), file), /"ask".*remove a secret.*File: .+project/, file);
-    t.equal(await rewrite(randomUUID(), file, SECRET), '', `${file} keeps its secret`);
+    t.equal(await rewrite(randomUUID(), file, secret), '', `${file} keeps its secret`);
   }
   t.equal(await rewrite(randomUUID(), 'notes.txt'), '');
   t.equal(await rewrite(randomUUID(), '.env.local'), '', 'a new file has nothing to lose');
@@ -84,6 +87,19 @@ t.test('enforce mode asks before a secret is dropped, and only then', async (t) 
   laptop.write('project/.env', `${SETTINGS}DOOR=open sesame\n`);
   const byName = /"ask".*whole file of secrets/;
   matches(t, await rewrite(randomUUID(), '.env'), byName, 'its name guards unrecognized values');
+});
+
+t.test('a rule’s question also warns of the secret, and offers no exception', async (t) => {
+  const { laptop, hook } = await newLaptop(await startEnforcing(t));
+  const overwrite = (file: string) =>
+    hook('claude-code', randomUUID(), 'Write', {
+      file_path: laptop.path(`project/${file}`),
+      content: 'PORT=1',
+    });
+  matches(t, await overwrite('notes.txt'), /confirm this call. This deletes.*request an exception/);
+  const question = await overwrite('settings.txt');
+  matches(t, question, /"ask".*remove a secret.*from outside this session.*File: .+settings.txt/);
+  t.notOk(question.includes('exception'));
 });
 
 t.test('a token declares no later guard than both the hook and the server have', async (t) => {
@@ -122,7 +138,9 @@ t.test('the hook asks on its own if no server has applied the guard', async (t) 
   };
   t.equal(await rewrite('one', 'notes.txt'), '', 'the hook learns that an outage allows calls');
   for (const agent of ['claude-code', 'codex']) {
-    rmSync(laptop.path(`.halod/token-${agent}`), { force: true });
+    for (const name of [agent, `guard-${agent}`]) {
+      rmSync(laptop.path(`.halod/token-${name}`), { force: true });
+    }
   }
   for (const [name, response] of Object.entries(responses)) {
     respond(response);
@@ -137,6 +155,12 @@ t.test('the hook asks on its own if no server has applied the guard', async (t) 
     matches(t, denial, /"deny".*deletes a secret.*Ask the user to run it/, name);
     t.equal(await rewrite('one', 'notes.txt'), '', name);
   }
+  const claims = Buffer.from(JSON.stringify({ halo: { guardVersion: 2 } })).toString('base64url');
+  laptop.write('.halod/token-claude-code', `e30.${claims}.unsigned`);
+  const replaced = 'another session has saved the token of an older server';
+  matches(t, await rewrite('one', 'settings.txt'), /"ask".*remove a secret/, replaced);
+  laptop.write('.halod/token-guard-claude-code', '1');
+  t.equal(await rewrite('one', 'settings.txt'), '', 'every token of version 3 has expired');
 });
 
 t.test('observe mode asks only in a session from which a secret was hidden', async (t) => {

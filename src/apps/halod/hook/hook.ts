@@ -27,6 +27,7 @@ import { operation } from '#client/api/operations.js';
 import { UnusableCall } from '#coding-agents/hooks/actions.js';
 import { unreadableCall } from '#coding-agents/hooks/event-fields.js';
 import {
+  guardsByContent,
   guardTagOf,
   hasPlaceholder,
   mayHavePlaceholder,
@@ -196,11 +197,15 @@ async function decideEvent(
   const decided = await decideOnce(call, source.state, host, () =>
     hook.decide(source.waitMs, event, onWait),
   );
-  const result = await guard.apply(decided, async () =>
-    isDevice(caller) ? source.state.savedToken(body.agent) : caller.guardedToken(),
-  );
+  const mayHide = async (): Promise<boolean> => {
+    if (!isDevice(caller)) return guardsByContent((await caller.guardedToken()) ?? '');
+    const isDeclared = host.clock.wallMs() < source.state.contentGuardUntilMs(body.agent);
+    return isDeclared || guardsByContent(source.state.savedToken(body.agent) ?? '');
+  };
+  const marked = isDevice(caller) ? decided : { isInJob: true, ...decided };
+  const result = await guard.apply(marked, mayHide);
   if (result.decision === 'allow' || result.decision === 'confirm') sent.authorship.noteCall(body);
-  return isDevice(caller) ? result : { isInJob: true, ...result };
+  return result;
 }
 
 /**
@@ -372,7 +377,7 @@ class Hook {
     try {
       const result = await caller.client.retrying(attempt, RETRIES_MS);
       new OutageWarning(state).endOutage();
-      if (await this.guard?.learnFormats(result)) return await this.send(deadlineMs, allowsOutage);
+      await this.guard?.learnFormats(result);
       // A call without actions has no `onOutage`, because the server does not evaluate it.
       if (result.onOutage === undefined) return result;
       new SeenKills(state).onDecision(this.body, result.reasons ?? []);

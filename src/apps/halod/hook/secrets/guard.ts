@@ -9,7 +9,6 @@ import { isDeepStrictEqual } from 'node:util';
 import type { HookResult } from '#actors/decisions/hooks/responses.js';
 import { SECRET_VERDICTS } from '#actors/decisions/hooks/secret-verdicts.js';
 import { isWithin } from '#coding-agents/hooks/places.js';
-import { guardsByContent } from '#coding-agents/hooks/secret-placeholder.js';
 import type { OwnFormat } from '#secrets/own-formats.js';
 import type { StateDirectory } from '../../state.js';
 import { realPathOf } from '../disk.js';
@@ -26,6 +25,8 @@ interface GuardQuery {
 export class SecretGuard {
   private check: SecretCheck = { safePaths: new Set() };
   private formats: readonly OwnFormat[] = [];
+  /** The server's last response has revealed a drop, which its decision therefore ignores. */
+  private isUnreported = false;
 
   constructor(
     private readonly body: HookBody,
@@ -56,31 +57,38 @@ export class SecretGuard {
     this.check = await checkSecrets(readings, { projects, environment, formats });
   }
 
-  /** Saves the formats in a response. Returns true if they reveal that the call drops a secret. */
-  async learnFormats({ secretFormats, decision }: HookResult): Promise<boolean> {
-    if (secretFormats === undefined || isDeepStrictEqual(secretFormats, this.formats)) return false;
+  /**
+   * Saves the formats in a response, and inspects the call with them. The call is not sent again,
+   * because its decision is already recorded, and may have used an approval.
+   */
+  async learnFormats({ secretFormats }: HookResult): Promise<void> {
+    this.isUnreported = false;
+    if (secretFormats === undefined || isDeepStrictEqual(secretFormats, this.formats)) return;
     this.state.secretFormats = secretFormats;
     const before = this.check.dropped?.kind;
     await this.inspect(secretFormats);
-    const after = this.check.dropped?.kind;
-    return decision !== 'deny' && before !== 'rewrite' && after !== undefined && after !== before;
+    this.isUnreported = before !== 'rewrite' && this.check.dropped?.kind !== before;
   }
 
   /**
    * Returns the call's final result. A server that applies this guard always sends the formats.
-   * `modelToken` returns the token with which the agent calls a gateway, if it has one.
+   * `mayHide` returns whether a gateway relies on this guard to hide secrets from the agent.
    */
-  async apply(
-    result: HookResult,
-    modelToken: () => Promise<string | undefined>,
-  ): Promise<HookResult> {
+  async apply(result: HookResult, mayHide: () => Promise<boolean>): Promise<HookResult> {
     const { dropped } = this.check;
     if (dropped === undefined) return result;
     const { rules, message } = SECRET_VERDICTS.byContent[dropped.kind];
-    if (result.message === message) return { ...result, secretFile: dropped.path };
-    const isUnguarded = result.decision === 'allow' && result.secretFormats === undefined;
-    if (!isUnguarded || !guardsByContent((await modelToken()) ?? '')) return result;
-    const own = { message, secretFile: dropped.path };
+    const secretFile = dropped.path;
+    if (result.message?.startsWith(message)) return { ...result, secretFile };
+    const isUnguarded = this.isUnreported || result.secretFormats === undefined;
+    if (!isUnguarded || (result.decision !== 'allow' && result.decision !== 'confirm'))
+      return result;
+    const isEnforced = this.isUnreported && !result.observed && !result.isInJob;
+    if (!(isEnforced && dropped.kind === 'rewrite') && !(await mayHide())) return result;
+    if (result.decision === 'confirm') {
+      return { ...result, message: `${message} ${result.message ?? ''}`.trim(), secretFile };
+    }
+    const own = { message, secretFile, ...(result.isInJob && { isInJob: true }) };
     if (this.body.canConfirm) return { decision: 'confirm', reasons: [...rules], ...own };
     return { decision: 'deny', reasons: ['confirmation_required', ...rules], ...own };
   }
