@@ -21,6 +21,7 @@ import { CODING_AGENTS } from '#coding-agents/names.js';
 import { SETUP_PARTS } from '#coding-agents/registry/setup.js';
 import { isToolHook } from '#coding-agents/settings/hook-settings.js';
 import { systemClock } from '#runtime/time/clock.js';
+import { gitHubToken } from '../../fixtures/generated-secrets.js';
 import { containing, matches } from '../../fixtures/match.js';
 import { programPath } from '../../fixtures/programs/new-setup.js';
 import { runInProcess } from '../../fixtures/programs/run-in-process.js';
@@ -138,6 +139,23 @@ t.test('the probe calls the server as the job, but not after the job has finishe
   const { exchanges } = state;
   t.notOk(await endsTimeout());
   t.equal(state.exchanges, exchanges, 'it obtains no new token');
+});
+
+t.test('during an outage, a job with a token of version 3 may not drop a secret', async (t) => {
+  for (const guardVersion of [2, 3]) {
+    await t.test(`version ${guardVersion}`, async (t) => {
+      const { home, url, event, state, halod, hook } = await startJob(t);
+      const claims = Buffer.from(JSON.stringify({ halo: { guardVersion } })).toString('base64url');
+      state.replies['token'] = [200, { access_token: `e30.${claims}.unsigned`, expires_in: 900 }];
+      await halod('setup', 'claude-code', '--gateway-url', url, '--with-hook');
+      writeFileSync(join(home, 'app.conf'), `TOKEN=${gitHubToken('job')}\n`);
+      state.replies['all'] = DOWN;
+      matches(t, await hook(), { exitCode: 0, out: '' });
+      event.tool_input.command = 'echo PORT=1 > app.conf';
+      const out = guardVersion === 3 ? /"deny".*remove a secret.*no user is there/ : '';
+      matches(t, await hook(), { out });
+    });
+  }
 });
 
 t.test('an outage follows the mode that setup saved', async (t) => {

@@ -89,7 +89,9 @@ export class SecretGuard {
       return { ...result, message: `${message} ${result.message ?? ''}`.trim(), secretFile };
     }
     const own = { message, secretFile, ...(result.isInJob && { isInJob: true }) };
-    if (this.body.canConfirm) return { decision: 'confirm', reasons: [...rules], ...own };
+    // A job has no user to confirm, even if its client could ask.
+    const canConfirm = this.body.canConfirm && !result.isInJob;
+    if (canConfirm) return { decision: 'confirm', reasons: [...rules], ...own };
     return { decision: 'deny', reasons: ['confirmation_required', ...rules], ...own };
   }
 
