@@ -5,6 +5,7 @@
  * A content lists only what is known to be in it. So the output of an unknown program is empty, and
  * a file that gets such output has lost everything.
  */
+import { ChangeLists } from './change-lists.js';
 import type { Text } from './text.js';
 
 /** The kinds of uncommitted work. `modified` excludes what is staged, and `tracked` includes it. */
@@ -79,19 +80,22 @@ export type FileChange =
   | Discard;
 
 export class FileChanges {
-  private isSkipping = false;
+  /** Undefined if nothing is recorded. */
+  readonly lists: ChangeLists | undefined;
 
   /**
-   * `steps` gets the changes. Without it, nothing is recorded. `pathsOf` returns every path that a
-   * text can name.
+   * `newList` returns a list that gets the changes. Without it, nothing is recorded. `pathsOf`
+   * returns every path that a text can name.
    */
   constructor(
-    private readonly steps: FileChange[] | undefined,
+    newList: (() => FileChange[]) | undefined,
     private readonly pathsOf: (text: Text) => ChangedPath[],
-  ) {}
+  ) {
+    this.lists = newList && new ChangeLists(newList);
+  }
 
   get isRecording(): boolean {
-    return this.steps !== undefined;
+    return this.lists !== undefined;
   }
 
   contentOf(file: Text): Content {
@@ -140,23 +144,14 @@ export class FileChanges {
   }
 
   discard(discard: Omit<Discard, 'kind'>): void {
-    if (!this.isSkipping) this.steps?.push({ kind: 'discard', ...discard });
+    this.add({ kind: 'discard', ...discard });
   }
 
-  /** Runs `visit` for commands that are known not to run. Their files are recorded as intact. */
-  skipping(visit: () => void): void {
-    const { isSkipping } = this;
-    this.isSkipping = true;
-    visit();
-    this.isSkipping = isSkipping;
-  }
-
-  private targetsOf(text: Text): ChangedPath[] {
+  targetsOf(text: Text): ChangedPath[] {
     return this.isRecording ? this.pathsOf(text) : [];
   }
 
-  private add(step: Exclude<FileChange, Discard>): void {
-    const { path, isTemporary } = step;
-    this.steps?.push(this.isSkipping ? { kind: 'append', content: [], path, isTemporary } : step);
+  private add(step: FileChange): void {
+    this.lists?.add(step);
   }
 }

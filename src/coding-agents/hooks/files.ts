@@ -84,7 +84,7 @@ export class Files {
     const { home, directory, projects = [directory], temporary } = workspace;
     this.paths = new DevicePaths(workspace);
     this.plugins = new PluginWrites(workspace);
-    this.changes = new FileChanges(workspace.newChangeList?.(), (text) => this.changedPaths(text));
+    this.changes = new FileChanges(workspace.newChangeList, (text) => this.changedPaths(text));
     this.directories = byPath([{ value: this.paths.spelled(directory), computed: false }]);
     this.current = this.directories;
     const spellings = (paths: readonly (string | undefined)[]): string[] =>

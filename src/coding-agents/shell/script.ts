@@ -26,8 +26,8 @@ import type { Text } from '../hooks/files.js';
 import { subcommandGroups, subcommandsOf } from '../hooks/subcommands.js';
 import { requireTracked } from '../hooks/too-many.js';
 import { insideWrapper } from '../targets/environment.js';
+import { inBranches } from './changes/branch-visitor.js';
 import { addChangesOf, addFoundDeletes } from './changes/commands.js';
-import { missingFileBranchOf } from './changes/missing-file.js';
 import { readCmd } from './cmd.js';
 import { addFilesOf, addIfPath, deletionOf } from './files.js';
 import type { Inner, Language } from './inner.js';
@@ -133,16 +133,12 @@ export class Script {
       this.nested({ value: node.source, computed: false }, { depth: this.depth });
       return;
     }
-    const { files, flow, pipe } = this.state;
+    const { flow, pipe } = this.state;
     if (node.type === 'Script' && 'errors' in node && node.errors?.length) this.unknown();
     else if (node.type === 'Redirect') this.redirect(node);
     else if (node.type === 'HereDoc') this.hide(node);
     else if (node.type === 'For') for (const word of node.wordlist ?? []) this.mayBeRead(word);
-    const skipped = this.skippedBranchOf(node);
-    const visit = (child: SyntaxNode): void => {
-      if (child === skipped) files.changes.skipping(() => this.visitChild(child));
-      else this.visitChild(child);
-    };
+    const visit = inBranches(node, this.source, this.state, (child) => this.visitChild(child));
     const visitAll = (): void => void forEachChild(node, visit);
     if (node.type === 'Command') pipe.inCommand(node, () => this.command(node), visitAll);
     else if (node.type === 'Word') pipe.inWord(visitAll);
@@ -150,13 +146,6 @@ export class Script {
     else if (node.type === 'Pipeline' && node.commands.length > 1) {
       pipe.inPipeline(node, this.source, (child) => flow.isolated(() => visit(child)));
     } else flow.follow(node, this.source, visit, visitAll);
-  }
-
-  /** Returns the child that runs only if a file is missing, provided that this file exists. */
-  private skippedBranchOf(node: SyntaxNode): SyntaxNode | undefined {
-    const { files } = this.state;
-    const found = files.changes.isRecording ? missingFileBranchOf(node, this.source) : undefined;
-    return found && files.exists(known(found.path)) ? found.branch : undefined;
   }
 
   private visitChild(node: SyntaxNode): void {

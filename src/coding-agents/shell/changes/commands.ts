@@ -4,20 +4,9 @@ import type { Text } from '../../hooks/text.js';
 import { deletionOf, foundPaths } from '../files.js';
 import { known } from '../variables.js';
 import { Arguments } from './arguments.js';
+import { addCopies, COPIERS } from './copies.js';
 import { filterOf } from './filters.js';
 import { outputFilesOf } from './output-files.js';
-
-const COPY_VALUED = '-t --target-directory -S --suffix';
-/** The programs that copy, move or link files, each with its options that take a value. */
-const COPIERS: ReadonlyMap<string, string> = new Map([
-  ['cp', COPY_VALUED],
-  ['mv', COPY_VALUED],
-  ['ln', COPY_VALUED],
-  ['install', `${COPY_VALUED} -m --mode -o --owner -g --group`],
-  ['rsync', '-e --rsh --exclude --include --exclude-from -f --filter'],
-  ['scp', '-i -F -o -P -J'],
-]);
-const REMOTE_PATH = /^(?![A-Za-z]:[\\/])[^/]*:/;
 
 /** Records the command's changes. Returns what it outputs, given its standard `input`. */
 export function addChangesOf(
@@ -85,44 +74,6 @@ function addTruncation(args: readonly Text[], changes: FileChanges): void {
   const given = new Arguments(args, '-s --size -r --reference');
   if (given.valuesOf('-s --size').some(({ value }) => /^[+>]/.test(value))) return;
   for (const file of given.operands) changes.replace(file);
-}
-
-function addCopies(program: string, args: readonly Text[], changes: FileChanges): void {
-  const given = new Arguments(args, COPIERS.get(program));
-  const isSync = program === 'rsync';
-  const [folder] = given.valuesOf('-t --target-directory');
-  const sources = [...given.operands];
-  const target = folder ?? sources.pop();
-  if (target === undefined || REMOTE_PATH.test(target.value)) return;
-  if (isSync && given.has('-n --dry-run')) return;
-  const except = given.valuesOf('--exclude').map(({ value }) => value.replace(/^\/|\/$/g, ''));
-  const isIntoFolder = folder !== undefined || sources.length > 1 || target.value.endsWith('/');
-  const options = {
-    except,
-    moves: program === 'mv',
-    keepsTarget: keepsTarget(program, given),
-    replacesLink: program !== 'cp' && program !== 'scp',
-  };
-  const deletes = isSync && deletionOf(program, args) !== undefined;
-  for (const source of sources) {
-    // These forms copy what is in a folder, without the folder itself.
-    const isContent = (isSync ? /(?:^\.|\/\.?)$/ : /(?:^|\/)\.$/).test(source.value);
-    const isMerged = isContent || (!isSync && given.has('-T --no-target-directory'));
-    if (deletes && isMerged) changes.delete(target, { isTree: true, except });
-    const from = known(source.value.replace(REMOTE_PATH, '/$(remote)/'));
-    changes.copy(REMOTE_PATH.test(source.value) ? from : source, target, {
-      ...options,
-      isIntoFolder: isMerged ? false : isIntoFolder || undefined,
-    });
-  }
-}
-
-function keepsTarget(program: string, given: Arguments): boolean {
-  if (given.has('-b --backup --ignore-existing')) return true;
-  if (program === 'ln') return !given.has('-f --force');
-  if (program !== 'cp' && program !== 'mv') return false;
-  const updatesNone = given.valuesOf('--update').some(({ value }) => value.startsWith('none'));
-  return updatesNone || given.has('-n -i --no-clobber --interactive');
 }
 
 /** Records the deletion of what `find` selects, if that is every file or is selected by name. */
