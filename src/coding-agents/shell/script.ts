@@ -27,7 +27,8 @@ import { subcommandGroups, subcommandsOf } from '../hooks/subcommands.js';
 import { requireTracked } from '../hooks/too-many.js';
 import { insideWrapper } from '../targets/environment.js';
 import { inBranches } from './changes/branch-visitor.js';
-import { addChangesOf, addFoundDeletes } from './changes/commands.js';
+import { addToEach, printedBy } from './changes/bulk.js';
+import { addChangesOf } from './changes/commands.js';
 import { readCmd } from './cmd.js';
 import { addFilesOf, addIfPath, deletionOf } from './files.js';
 import type { Inner, Language } from './inner.js';
@@ -341,7 +342,7 @@ export class Script {
       const input = this.inputContentOf(outer);
       pipe.output.push(...addChangesOf(program, args, files.changes, input));
       const search = deletion && pipe.findArguments(flow);
-      if (search !== undefined) addFoundDeletes(search, files.changes);
+      if (search !== undefined) addToEach(program, args, printedBy(search), files.changes);
     }
     if (program === 'cd' || program === 'pushd') {
       const operand = args.find(({ value }) => !/^-./.test(value)) ?? known(flow.workspace.home);

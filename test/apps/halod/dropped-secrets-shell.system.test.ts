@@ -76,3 +76,47 @@ t.test('a test for a missing file protects only that file', async (t) => {
     cd fixtures && { [ -f ../app.conf ] || cp token.txt ../app.conf; }`,
   );
 });
+
+t.test('find deletes what its tests select', async (t) => {
+  const project = new SecretProject(t);
+  project.writeSecret('local/s.conf');
+  await project.expect(
+    t,
+    'deletion local/s.conf',
+    String.raw`find local -type f -mtime +1 -delete
+    find . -path ./node_modules -prune -o -name s.conf -exec rm {} +
+    find . -maxdepth 2 -name s.conf -delete
+    find . -name '*.conf' -path './local/*' -delete
+    find . -path '*/local/*' -delete
+    find . -iname S.CONF -delete
+    find . \( -name '*.pyc' -o -name s.conf \) -print0 | xargs -0 rm
+    find . -maxdepth 1 -type d -name local -exec rm -r {} +`,
+  );
+  await project.expect(
+    t,
+    'nothing',
+    String.raw`find . -maxdepth 1 -name s.conf -delete
+    find . -name '*.conf' -path './src/*' -delete
+    find . -type l -name '*.conf' -delete
+    find . -path ./local -prune -o -name s.conf -exec rm {} +
+    find . -name s.conf -not -path '*/local/*' -delete
+    find . ! \( -name s.conf -o -name app.conf \) -type f -delete
+    find . -name s.conf -print -o -name '*.pyc' -delete
+    find . -type d -name local -delete
+    find . -type f -empty -delete
+    find . -regex '.*\.pyc' -delete
+    find . -name '*.log' -mtime +7 -delete`,
+  );
+});
+
+t.test('a loop moves each match of a wildcard to a name of its own', async (t) => {
+  const project = new SecretProject(t);
+  project.writeSecret('local/a.conf', 'local/b.conf');
+  await project.expect(
+    t,
+    'nothing',
+    `for f in local/*.conf; do mv "$f" "$f.old"; done
+    for f in local/*.conf; do mv "$f" "\${f%.conf}.old"; done`,
+  );
+  await project.expect(t, 'deletion local/a.conf', 'for f in local/*.conf; do mv "$f" one; done');
+});

@@ -1,9 +1,9 @@
 /** Records how one simple command changes the content of files: see `file-changes.ts`. */
 import type { Content, FileChanges } from '../../hooks/file-changes.js';
 import type { Text } from '../../hooks/text.js';
-import { deletionOf, foundPaths } from '../files.js';
-import { known } from '../variables.js';
+import { deletionOf } from '../files.js';
 import { Arguments } from './arguments.js';
+import { addFindChanges } from './bulk.js';
 import { addCopies, COPIERS } from './copies.js';
 import { filterOf } from './filters.js';
 import { outputFilesOf } from './output-files.js';
@@ -19,13 +19,13 @@ export function addChangesOf(
   if (program === 'tee' || program === 'sponge') return addTee(program, args, changes, input);
   const deletion = deletionOf(program, args);
   if (COPIERS.has(program)) addCopies(program, args, changes);
-  else if (program === 'find' && findDeletes(args)) addFoundDeletes(args, changes);
+  else if (program === 'find') addFindChanges(args, changes);
   else if (program === 'mkdir') addFolders(args, changes);
   else if (program === 'truncate') addTruncation(args, changes);
   else if (deletion === undefined) return addFilter(program, args, changes, input);
   else if (program !== 'rmdir') {
     const isTree = deletion === 'tree';
-    // `addFoundDeletes` covers the `{}` of `find`, because it knows the tests that narrow it.
+    // `addFindChanges` covers the `{}` of `find`, because it knows the tests that narrow it.
     const files = new Arguments(args).operands.filter(({ value }) => value !== '{}');
     for (const file of files) changes.delete(file, { isTree });
   }
@@ -74,30 +74,4 @@ function addTruncation(args: readonly Text[], changes: FileChanges): void {
   const given = new Arguments(args, '-s --size -r --reference');
   if (given.valuesOf('-s --size').some(({ value }) => /^[+>]/.test(value))) return;
   for (const file of given.operands) changes.replace(file);
-}
-
-/** Records the deletion of what `find` selects, if that is every file or is selected by name. */
-export function addFoundDeletes(args: readonly Text[], changes: FileChanges): void {
-  const words = args.map(({ value }) => value);
-  if (words.includes('-prune') || words.includes('-empty')) return;
-  const namesOf = (isNegated: boolean): string[] =>
-    words.filter(
-      (_, at) =>
-        /^-i?name$/.test(words[at - 1] ?? '') &&
-        /^(?:!|-not)$/.test(words[at - 2] ?? '') === isNegated,
-    );
-  const only = namesOf(false);
-  const options = { isTree: true, except: namesOf(true), ...(only.length > 0 && { only }) };
-  const hasFiles = !words.includes('-type') || words[words.indexOf('-type') + 1] === 'f';
-  for (const found of foundPaths(args)) {
-    if (only.length === 0 && !(found.endsWith('/*') && hasFiles)) continue;
-    changes.delete(known(found.slice(0, found.lastIndexOf('/') + 1)), options);
-  }
-}
-
-function findDeletes(args: readonly Text[]): boolean {
-  return args.some(
-    ({ value }, at) =>
-      value === '-delete' || (/^-exec/.test(value) && args[at + 1]?.value === 'rm'),
-  );
 }

@@ -1,6 +1,6 @@
 /** Records the changes of the programs that copy, move or link files. */
 import type { FileChanges } from '../../hooks/file-changes.js';
-import type { Text } from '../../hooks/text.js';
+import { formsOf, type Text } from '../../hooks/text.js';
 import { deletionOf } from '../files.js';
 import { known } from '../variables.js';
 import { Arguments } from './arguments.js';
@@ -32,7 +32,7 @@ export function addCopies(program: string, args: readonly Text[], changes: FileC
   const options = {
     except,
     moves: program === 'mv',
-    keepsTarget: keepsTarget(program, given, isLink),
+    keepsTarget: keepsTarget(program, given, isLink) || variesByMatch(target),
     replacesLink: isLink || (program !== 'cp' && program !== 'scp'),
   };
   if (isLink && options.keepsTarget) return;
@@ -65,4 +65,9 @@ function keepsTarget(program: string, given: Arguments, isLink: boolean): boolea
   if (program !== 'cp' && program !== 'mv') return false;
   const updatesNone = given.valuesOf('--update').some(({ value }) => value.startsWith('none'));
   return updatesNone || given.has('-n -i --no-clobber --interactive');
+}
+
+/** Whether each pass of a loop has a target of its own, which one path has to stand for. */
+function variesByMatch(target: Text): boolean {
+  return target.computed && formsOf(target).every(({ value }) => /[*?$`]/.test(value));
 }
