@@ -85,7 +85,8 @@ function fileActions(
       .map((value) => ({ value, computed: false }))
       .filter((path) => files.canBePath(path));
   const [content] = textsAt(input, operation === 'write' ? /^(?:content|text)$/ : /^content$/);
-  const appends = input['mode'] === 'append' || name.startsWith('append');
+  const appends =
+    input['mode'] === 'append' || input['append'] === true || name.startsWith('append');
   for (const path of pathsAt(PATH_KEY)) {
     if (operation === 'read' || operation === 'publish') {
       // With its content in the call, an upload's path is only a name.

@@ -7,6 +7,7 @@ import { type TextEdit, UNKNOWN_EDIT } from './file-changes.js';
 const OLD_KEY = /^old_?(?:str|string|text)$/i;
 const NEW_KEY = /^new_?(?:str|string|text)$/i;
 const ALL_KEY = /^(?:replace_?all|expected_replacements)$/i;
+const LOOSE_KEY = /regex|ignore_?case|insensitive/i;
 /** A client can match a block of this many lines by its first and last line alone. */
 const ANCHORED_LINES_MIN = 3;
 
@@ -37,10 +38,20 @@ export function patchEditOf(section: string): TextEdit {
   };
 }
 
+/** A tool that has these fields usually replaces every match, and some take a regular expression. */
+function searchEditOf(input: JsonObject): TextEdit | undefined {
+  const searched = input['search'] ?? input['find'];
+  const replacement = input['replace'] ?? input['replacement'];
+  const isLoose = Object.entries(input).some(([key, value]) => LOOSE_KEY.test(key) && value);
+  if (typeof searched !== 'string' || typeof replacement !== 'string' || isLoose) return undefined;
+  return replacementOf({ old_string: searched, new_string: replacement, replace_all: true });
+}
+
 function replacementOf(input: JsonObject): TextEdit | undefined {
   const valueAt = (key: RegExp): unknown =>
     Object.entries(input).find(([name]) => key.test(name))?.[1];
   const searched = valueAt(OLD_KEY);
+  if (searched === undefined) return searchEditOf(input);
   const replacement = valueAt(NEW_KEY) ?? '';
   if (typeof searched !== 'string' || typeof replacement !== 'string') return undefined;
   // With nothing to search for, some clients replace the whole file.

@@ -120,3 +120,76 @@ t.test('a loop moves each match of a wildcard to a name of its own', async (t) =
   );
   await project.expect(t, 'deletion local/a.conf', 'for f in local/*.conf; do mv "$f" one; done');
 });
+
+t.test('further edits that keep the secret pass', async (t) => {
+  const project = new SecretProject(t);
+  await project.expect(
+    t,
+    'nothing',
+    String.raw`sed -i '$aFOO=1' app.conf
+    sed -i '$aexport FOO=1' app.conf
+    tr -d '\r' < app.conf > t && mv t app.conf
+    cat app.conf | tr '\t' ' ' | sponge app.conf
+    sort -o app.conf app.conf
+    sort -uo app.conf app.conf
+    perl -pi -e 's{PORT=1}{PORT=2}' app.conf
+    perl -pi -e 's{PORT=\d{1,5}} {PORT=2}g; s(HOST)(NAME)' app.conf`,
+  );
+  await project.expect(
+    t,
+    REWRITE,
+    String.raw`sed -i "$action" app.conf
+    tr -d _ < app.conf > t && mv t app.conf
+    tr a-z A-Z < app.conf > t && mv t app.conf
+    tr -cd 0-9 < app.conf > t && mv t app.conf
+    sort -uo app.conf sample.conf
+    perl -pi -e 's{TOKEN=.{4}}{}' app.conf`,
+  );
+});
+
+t.test('jq and yq change only the value at their path', async (t) => {
+  const project = new SecretProject(t);
+  const env = [
+    { name: 'A', value: 'a' },
+    { name: 'TOKEN', value: gitHubToken('listed') },
+  ];
+  const items = env.map(({ name, value }) => `- name: ${name}\n  value: ${value}\n`);
+  project.write('c.yaml', `env:\n${items.join('')}port: 1\n`);
+  project.write('flow.yaml', `env: ${JSON.stringify(env)}\n`);
+  project.write('c.json', JSON.stringify({ env, port: 1 }));
+  const yq = (expression: string) => `yq -i '${expression}' c.yaml`;
+  const jq = (expression: string) => `jq '${expression}' c.json > t && mv t c.json`;
+  const keeps = [
+    '.env += [{"name":"B"}]',
+    '.env[0].value = "c"',
+    '.env[0].name = "c" | .env[0].value = "c"',
+    'del(.env[0])',
+    '.value = 1',
+    '. + {a:1}',
+    '. += {"port": 2, "b": {"env": 1}}',
+  ];
+  await project.expect(t, 'nothing', [...keeps.map(yq), ...keeps.map(jq)].join('\n'));
+  const drops = [
+    '.env[1].value = "c"',
+    '.env[].value = "c"',
+    '.env[1] += {"value": "c"}',
+    '.env = [{"name":"B"}]',
+    'del(.env[0]) | del(.env[0])',
+    '. + {a: 1, env: []}',
+    '. + {($name): 1}',
+  ];
+  await project.expect(t, 'rewrite c.yaml', drops.map(yq).join('\n'));
+  await project.expect(t, 'rewrite c.json', drops.map(jq).join('\n'));
+  await project.expect(t, 'rewrite flow.yaml', `yq -i '.env[1].value = "c"' flow.yaml`);
+});
+
+t.test('an MCP tool can append, or search and replace', async (t) => {
+  const project = new SecretProject(t);
+  const dropOf = (tool: string, input: object) =>
+    project.dropOf(`mcp__files__${tool}`, { path: 'app.conf', ...input });
+  t.equal(await dropOf('write_file', { content: 'A=1', append: true }), 'nothing');
+  t.equal(await dropOf('write_file', { content: 'A=1', append: false }), REWRITE);
+  t.equal(await dropOf('edit_file', { search: 'PORT=1', replace: 'PORT=2' }), 'nothing');
+  t.equal(await dropOf('edit_file', { search: 'h', replace: 'H' }), REWRITE);
+  t.equal(await dropOf('edit_file', { search: 'TOKEN.*', replace: '', useRegex: true }), REWRITE);
+});

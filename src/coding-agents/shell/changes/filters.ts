@@ -5,6 +5,7 @@ import { Arguments } from './arguments.js';
 import { withoutChangedKeys } from './key-edits.js';
 import { regExpOf } from './patterns.js';
 import { runScript } from './sed-script.js';
+import { translationOf } from './translation.js';
 
 export interface Filter {
   /** Without any, the program reads its input. */
@@ -28,6 +29,8 @@ export function filterOf(program: string, args: readonly Text[]): Filter | undef
       return { files: new Arguments(args).operands };
     case 'sort':
       return { files: new Arguments(args, '-k -t -o --output').operands };
+    case 'tr':
+      return { files: [], edit: translationOf(args) };
     case 'grep':
     case 'egrep':
     case 'fgrep':
@@ -79,6 +82,7 @@ function sedOf(args: readonly Text[]): Filter {
     dialect: given.has('-E -r --regexp-extended') ? 'extended' : 'basic',
     isQuiet: given.has('-n --quiet --silent'),
     isWhole: given.has('-z --null-data'),
+    isLiteral: args.every((arg) => !arg.computed || files.includes(arg)),
   } as const;
   return { files, backup, edit: (text) => runScript(scripts.join('\n'), options, text) };
 }

@@ -23,6 +23,7 @@ const WITHOUT_OUTPUT_LETTER = wordSet(`grep egrep fgrep zgrep rg ag ack git ls t
 const OWN_OPTIONS: Readonly<Record<string, RegExp>> = {
   curl: /^-[a-zA-Z]+o$/,
   wget: /^-[a-zA-Z]*O$/,
+  sort: /^-[bdfghinrsuMV]+o$/,
   dd: /^of$/,
 };
 /** The package managers that can run a project's program without `exec`. */

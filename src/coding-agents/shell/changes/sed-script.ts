@@ -10,6 +10,8 @@ export interface ScriptOptions {
   readonly isQuiet: boolean;
   /** The whole text is one record, as with `sed -z` and `perl -0`. */
   readonly isWhole: boolean;
+  /** The script has no variable of the shell, so a `$` is the script's own. */
+  readonly isLiteral?: boolean;
 }
 
 interface Line {
@@ -24,8 +26,10 @@ interface Line {
 type Selector = (line: Line) => boolean;
 type Command = (line: Line) => void;
 
+const BRACKETS: Readonly<Record<string, string>> = { '{': '}', '(': ')', '[': ']', '<': '>' };
+
 export function runScript(script: string, options: ScriptOptions, text: string): string {
-  const commands = new Parser(script, options.dialect).commands();
+  const commands = new Parser(script, options.dialect, options.isLiteral === true).commands();
   const records = options.isWhole ? [text] : text.replace(/\n$/, '').split('\n');
   const output: string[] = [];
   for (const [at, record] of records.entries()) {
@@ -47,6 +51,7 @@ class Parser {
   constructor(
     private readonly script: string,
     private readonly dialect: Dialect,
+    private readonly isLiteral: boolean,
   ) {}
 
   /** Reads commands up to the end of the script or of the current block. */
@@ -84,7 +89,8 @@ class Parser {
   private address(): Selector | undefined {
     const number = this.take(/[1-9]\d*/y);
     if (number !== undefined) return (line) => line.number === Number(number);
-    if (this.take(/\$(?![\w({]{2}|[({A-Z])/y) !== undefined) return (line) => line.isLast;
+    const lastLine = this.isLiteral ? /\$/y : /\$(?:(?=a[A-Z])|(?![\w({]{2}|[({A-Z]))/y;
+    if (this.take(lastLine) !== undefined) return (line) => line.isLast;
     const delimiter = this.take(/\/|\\./y)?.at(-1);
     if (delimiter === undefined) return undefined;
     const pattern = regExpOf(this.until(delimiter), this.dialect, this.take(/I/y) ? 'i' : '');
@@ -120,10 +126,13 @@ class Parser {
   }
 
   private substitution(): Command {
-    const delimiter = this.take(/[^\w\s\\({[<]/y);
-    if (delimiter === undefined) throw new Error('the substitution has an unknown delimiter');
-    const source = this.until(delimiter);
-    const replacement = replacementOf(this.until(delimiter), this.dialect);
+    const opening = this.delimiter();
+    const source = this.until(opening);
+    // In Perl, a pattern in brackets is followed by a replacement with delimiters of its own.
+    const isBracket = this.closingOf(opening) !== opening;
+    if (isBracket) this.take(/\s*/y);
+    const next = isBracket ? this.delimiter() : opening;
+    const replacement = replacementOf(this.until(next), this.dialect);
     const flags = this.take(/[gipmsI]*(?=\s*(?:[;}\n]|$))/y);
     if (flags === undefined) throw new Error('the substitution has an unknown flag');
     const pattern = regExpOf(source, this.dialect, flags.replace('p', '').toLowerCase());
@@ -134,12 +143,26 @@ class Parser {
     };
   }
 
-  /** Reads a pattern or a replacement, and the delimiter that ends it. */
-  private until(delimiter: string): string {
+  private delimiter(): string {
+    const delimiter = this.take(/[^\w\s\\]/y);
+    if (delimiter === undefined) throw new Error('the substitution has an unknown delimiter');
+    return delimiter;
+  }
+
+  private closingOf(opening: string): string {
+    return (this.dialect === 'perl' && BRACKETS[opening]) || opening;
+  }
+
+  /** Reads a pattern or a replacement, and the delimiter that ends it. Brackets can nest. */
+  private until(opening: string): string {
+    const delimiter = this.closingOf(opening);
     let text = '';
-    while (this.script[this.at] !== delimiter) {
+    let depth = 0;
+    while (depth > 0 || this.script[this.at] !== delimiter) {
       const token = this.take(/\\.|./sy);
       if (token === undefined) throw new Error('the command does not end');
+      if (token === opening) depth += 1;
+      else if (token === delimiter) depth -= 1;
       // In a basic expression, the backslash would turn a delimiter such as `|` into an operator.
       text += token === `\\${delimiter}` && this.dialect === 'basic' ? delimiter : token;
     }
