@@ -193,3 +193,58 @@ t.test('an MCP tool can append, or search and replace', async (t) => {
   t.equal(await dropOf('edit_file', { search: 'h', replace: 'H' }), REWRITE);
   t.equal(await dropOf('edit_file', { search: 'TOKEN.*', replace: '', useRegex: true }), REWRITE);
 });
+
+t.test('downloads and forced copies replace their file', async (t) => {
+  const project = new SecretProject(t);
+  await project.expect(
+    t,
+    REWRITE,
+    `curl -fsSLO https://example.com/app.conf
+    curl --remote-name 'https://example.com/a/app.conf?b=c'
+    cd fixtures && curl -O --output-dir .. https://example.com/app.conf
+    curl -sSoapp.conf https://example.com
+    wget -Oapp.conf https://example.com
+    gh release download -O app.conf
+    az keyvault secret download --file app.conf
+    az storage blob download -c a -n b -f app.conf
+    aws s3api get-object --bucket b --key k app.conf
+    aws s3 cp s3://b/k --quiet app.conf
+    aws s3 cp s3://b/k --profile shop app.conf
+    docker cp web:/x app.conf
+    docker compose cp web:/etc/app.conf .
+    kubectl -n shop cp pod:/x app.conf -c web
+    vercel env pull --environment production app.conf
+    yes | cp -i sample.conf app.conf
+    echo y | mv -i sample.conf app.conf
+    mv -if sample.conf app.conf
+    git mv -f sample.conf app.conf
+    git -C fixtures mv --force token.txt ../app.conf
+    dotenvx set TOKEN x -f app.conf`,
+  );
+  await project.expect(
+    t,
+    'nothing',
+    `curl -fsSL https://example.com/app.conf
+    curl -O --output-dir fixtures https://example.com/app.conf
+    curl -HOrigin:a https://example.com/app.conf
+    wget https://example.com/app.conf
+    az storage blob upload --file app.conf
+    aws s3api put-object --bucket b --key k --body app.conf
+    aws s3api get-object --bucket b --key app.conf new.conf
+    aws s3 cp app.conf s3://b/k --quiet
+    aws s3 cp s3://b/app.conf . --dryrun
+    docker cp app.conf web:/x
+    yes n | cp -i sample.conf app.conf
+    cp -if sample.conf app.conf
+    mv -fi sample.conf app.conf
+    git mv sample.conf app.conf
+    dotenvx set PORT 2 -f app.conf`,
+  );
+  project.writeSecret('.env', '.env.prod');
+  await project.expect(t, 'rewrite .env', 'dotenvx set TOKEN x\nnpx @dotenvx/dotenvx set TOKEN x');
+  await project.expect(
+    t,
+    'rewrite .env.prod',
+    'vercel env pull --environment production .env.prod',
+  );
+});

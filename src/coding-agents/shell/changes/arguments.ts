@@ -6,6 +6,7 @@ export class Arguments {
   readonly operands: Text[] = [];
   /** By option, its values. Each letter of `-rf` is an option of its own. */
   private readonly options = new Map<string, Text[]>();
+  private readonly order: string[] = [];
 
   /** `valued` lists the options that take a value, separated by spaces. */
   constructor(args: readonly Text[], valued = '') {
@@ -27,6 +28,12 @@ export class Arguments {
     return names.split(' ').some((name) => this.options.has(name));
   }
 
+  /** Returns the last of the options that is present, which overrides the earlier ones. */
+  lastOf(names: string): string | undefined {
+    const wanted = names.split(' ');
+    return this.order.findLast((name) => wanted.includes(name));
+  }
+
   valuesOf(names: string): Text[] {
     return names.split(' ').flatMap((name) => this.options.get(name) ?? []);
   }
@@ -37,6 +44,7 @@ export class Arguments {
     if (value.startsWith('--')) {
       const [name = ''] = value.split('=', 1);
       const values = this.options.getOrInsert(name, []);
+      this.order.push(name);
       if (name === value) return takesValue.has(name) ? values : undefined;
       values.push(restOf(arg, name.length + 1));
       return undefined;
@@ -44,6 +52,7 @@ export class Arguments {
     for (let at = 1; at < value.length; at += 1) {
       const name = `-${value[at]}`;
       const values = this.options.getOrInsert(name, []);
+      this.order.push(name);
       if (!takesValue.has(name)) continue;
       if (at === value.length - 1) return values;
       values.push(restOf(arg, at + 1));
@@ -60,4 +69,10 @@ export function restOf({ value, computed, guesses }: Text, length: number): Text
     computed,
     guesses: guesses?.map((guess) => withoutStart(guess, length)),
   };
+}
+
+/** Returns a path as it is reached from a folder that an option names. */
+export function inFolder(folder: Text, path: Text): Text {
+  if (/^[/~]/.test(path.value)) return path;
+  return { value: `${folder.value}/${path.value}`, computed: folder.computed || path.computed };
 }

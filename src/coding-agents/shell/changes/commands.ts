@@ -4,7 +4,7 @@ import type { Text } from '../../hooks/text.js';
 import { deletionOf } from '../files.js';
 import { Arguments } from './arguments.js';
 import { addFindChanges } from './bulk.js';
-import { addCopies, COPIERS } from './copies.js';
+import { addCopies, COPIERS, plainCopyOf } from './copies.js';
 import { filterOf } from './filters.js';
 import { outputFilesOf } from './output-files.js';
 
@@ -16,9 +16,12 @@ export function addChangesOf(
   input: Content,
 ): Content {
   if (program === 'echo' || program === 'printf') return args.map(({ value }) => ({ text: value }));
+  if (program === 'yes') return [{ text: args[0]?.value ?? 'y' }];
   if (program === 'tee' || program === 'sponge') return addTee(program, args, changes, input);
   const deletion = deletionOf(program, args);
-  if (COPIERS.has(program)) addCopies(program, args, changes);
+  const copy = plainCopyOf(program, args);
+  if (copy !== undefined) addCopies(...copy, changes, input);
+  else if (COPIERS.has(program)) addCopies(program, args, changes, input);
   else if (program === 'find') addFindChanges(args, changes);
   else if (program === 'mkdir') addFolders(args, changes);
   else if (program === 'truncate') addTruncation(args, changes);

@@ -1,9 +1,10 @@
 /** Records the changes of the programs that copy, move or link files. */
-import type { FileChanges } from '../../hooks/file-changes.js';
+import type { Content, FileChanges } from '../../hooks/file-changes.js';
 import { formsOf, type Text } from '../../hooks/text.js';
+import { wordSet } from '../../targets/options.js';
 import { deletionOf } from '../files.js';
 import { known } from '../variables.js';
-import { Arguments } from './arguments.js';
+import { Arguments, inFolder } from './arguments.js';
 
 const COPY_VALUED = '-t --target-directory -S --suffix';
 /** The programs that copy, move or link files, each with its options that take a value. */
@@ -17,7 +18,37 @@ export const COPIERS: ReadonlyMap<string, string> = new Map([
 ]);
 const REMOTE_PATH = /^(?![A-Za-z]:[\\/])[^/]*:/;
 
-export function addCopies(program: string, args: readonly Text[], changes: FileChanges): void {
+const CONTAINER_TOOLS = wordSet('docker podman nerdctl docker-compose kubectl oc');
+const CONTAINER_VALUED =
+  '-n --namespace -c --container --context --kubeconfig -H --host -f --file -p --index --retries';
+
+/** Returns the plain command that a subcommand such as `git mv` or `docker cp` amounts to. */
+export function plainCopyOf(program: string, args: readonly Text[]): [string, Text[]] | undefined {
+  if (CONTAINER_TOOLS.has(program)) {
+    const { operands } = new Arguments(args, CONTAINER_VALUED);
+    const [verb, ...paths] = operands.slice(
+      /^co(?:mpose|ntainer)$/.test(operands[0]?.value ?? '') ? 1 : 0,
+    );
+    return verb?.value === 'cp' && paths.at(-1)?.value !== '-' ? ['scp', paths] : undefined;
+  }
+  if (program !== 'git') return undefined;
+  const given = new Arguments(args, '-C -c --git-dir --work-tree');
+  const [verb, ...paths] = given.operands;
+  if (verb?.value !== 'mv' || given.has('-n --dry-run')) return undefined;
+  const folders = given.valuesOf('-C');
+  const moved = paths.map((path) =>
+    folders.reduceRight((inner, folder) => inFolder(folder, inner), path),
+  );
+  return ['mv', [known(given.has('-f --force') ? '-f' : '-n'), known('--'), ...moved]];
+}
+
+/** `input` has the replies to the program's questions. */
+export function addCopies(
+  program: string,
+  args: readonly Text[],
+  changes: FileChanges,
+  input: Content,
+): void {
   const given = new Arguments(args, COPIERS.get(program));
   const isSync = program === 'rsync';
   const [folder] = given.valuesOf('-t --target-directory');
@@ -32,7 +63,7 @@ export function addCopies(program: string, args: readonly Text[], changes: FileC
   const options = {
     except,
     moves: program === 'mv',
-    keepsTarget: keepsTarget(program, given, isLink) || variesByMatch(target),
+    keepsTarget: keepsTarget(program, given, isLink, input) || variesByMatch(target),
     replacesLink: isLink || (program !== 'cp' && program !== 'scp'),
   };
   if (isLink && options.keepsTarget) return;
@@ -59,12 +90,18 @@ function originOf(source: Text, isLink: boolean): Text {
   return { value: linked(value), computed, guesses: guesses?.map(linked) };
 }
 
-function keepsTarget(program: string, given: Arguments, isLink: boolean): boolean {
+function keepsTarget(program: string, given: Arguments, isLink: boolean, input: Content): boolean {
   if (given.has('-b --backup --ignore-existing')) return true;
   if (isLink) return !given.has('-f --force');
   if (program !== 'cp' && program !== 'mv') return false;
   const updatesNone = given.valuesOf('--update').some(({ value }) => value.startsWith('none'));
-  return updatesNone || given.has('-n -i --no-clobber --interactive');
+  // Only in `mv` does `-f` override an earlier `-i` or `-n`.
+  const mode = given.lastOf(
+    `-n --no-clobber -i --interactive${program === 'mv' ? ' -f --force' : ''}`,
+  );
+  if (updatesNone || mode === '-n' || mode === '--no-clobber') return true;
+  const isConfirmed = input.some((part) => 'text' in part && /^y/i.test(part.text));
+  return (mode === '-i' || mode === '--interactive') && !isConfirmed;
 }
 
 /** Whether each pass of a loop has a target of its own, which one path has to stand for. */

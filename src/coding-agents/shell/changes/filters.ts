@@ -1,6 +1,7 @@
 /** Describes the programs that turn files or their input into a new text, such as `sed`. */
 import { type TextEdit, UNKNOWN_EDIT } from '../../hooks/file-changes.js';
 import type { Text } from '../../hooks/text.js';
+import { known } from '../variables.js';
 import { Arguments } from './arguments.js';
 import { withoutChangedKeys } from './key-edits.js';
 import { regExpOf } from './patterns.js';
@@ -47,6 +48,8 @@ export function filterOf(program: string, args: readonly Text[]): Filter | undef
     case 'jq':
     case 'yq':
       return queryOf(args);
+    case 'dotenvx':
+      return dotenvOf(args);
     default:
       return undefined;
   }
@@ -113,6 +116,21 @@ function queryOf(args: readonly Text[]): Filter {
     files,
     edit: (text) => withoutChangedKeys(expression?.value ?? '.', text),
     backup: given.has('-i --inplace --in-place') ? '' : undefined,
+  };
+}
+
+/** `dotenvx set` replaces one variable, whose value can have several lines if it is quoted. */
+function dotenvOf(args: readonly Text[]): Filter | undefined {
+  const given = new Arguments(args, '-f --env-file');
+  const [verb, key] = given.operands;
+  if (verb?.value !== 'set' || key === undefined) return undefined;
+  const files = given.valuesOf('-f --env-file');
+  const start = String.raw`^[ \t]*(?:export +)?${RegExp.escape(key.value)} *= *`;
+  const variable = new RegExp(`${start}(?:"[^"]*"|'[^']*'|.*)`, 'gm');
+  return {
+    files: files.length > 0 ? files : [known('.env')],
+    edit: key.computed ? UNKNOWN_EDIT : (text) => text.replace(variable, ''),
+    backup: '',
   };
 }
 

@@ -7,6 +7,7 @@ import type { Text } from '../../hooks/text.js';
 import { wordSet } from '../../targets/options.js';
 import { known } from '../variables.js';
 import { Arguments, restOf } from './arguments.js';
+import { cloudDownloadsOf, transfersOf } from './transfers.js';
 
 /** Such as `--output`, `-out`, `--outFile`, `--result-file` and `--output-document`. */
 const OUTPUT_OPTION = new RegExp(
@@ -21,8 +22,6 @@ const WITHOUT_OUTPUT_LETTER = wordSet(`grep egrep fgrep zgrep rg ag ack git ls t
   heroku echo printf`);
 /** By program, the further options that name its output. */
 const OWN_OPTIONS: Readonly<Record<string, RegExp>> = {
-  curl: /^-[a-zA-Z]+o$/,
-  wget: /^-[a-zA-Z]*O$/,
   sort: /^-[bdfghinrsuMV]+o$/,
   dd: /^of$/,
 };
@@ -36,6 +35,8 @@ const DOPPLER_FILES: Readonly<Record<string, string>> = {
 
 export function outputFilesOf(program: string, args: readonly Text[]): Text[] {
   if (args.some(({ value }) => /^--(?:help|dry-run|append)$|^oflag=append/.test(value))) return [];
+  const transfers = transfersOf(program, args);
+  if (transfers !== undefined) return transfers;
   const [first, ...rest] = args;
   const downloads =
     RUNNERS.has(program) && first ? downloadsOf(first.value, rest) : downloadsOf(program, args);
@@ -94,7 +95,9 @@ function downloadsOf(name: string, args: readonly Text[]): Text[] {
     case 'aws':
     case 'gcloud':
     case 'gsutil':
-      return bucketDownloadsOf(args);
+    case 'gh':
+    case 'az':
+      return cloudDownloadsOf(program, args);
     default:
       return after(new Arguments(args), 'env:pull', (file = known('.env')) => file);
   }
@@ -109,12 +112,4 @@ function after(
   const words = subcommand.split(' ');
   const isMatch = words.every((word, at) => operands[at]?.value === word);
   return isMatch ? [fileOf(operands[words.length], operands[words.length + 1])] : [];
-}
-
-/** Returns the target of a copy from a bucket, as in `aws s3 cp s3://shop/.env .`. */
-function bucketDownloadsOf(args: readonly Text[]): Text[] {
-  const at = args.findIndex(({ value }) => /^(?:s3|gs):\/\//.test(value));
-  const target = args[at + 1];
-  if (at < 0 || target === undefined || !args.some(({ value }) => value === 'cp')) return [];
-  return [target, known(`${target.value}/${args[at]?.value.split('/').at(-1)}`)];
 }
