@@ -31,6 +31,13 @@ export class Pipe {
     return this.isPrinted && this.wordDepth === 0;
   }
 
+  /** Input is read only once. Otherwise each stage of a pipeline could double it. */
+  takeInput(): Content {
+    const { input } = this;
+    this.input = [];
+    return input;
+  }
+
   inWord(visitParts: () => void): void {
     this.wordDepth += 1;
     this.outputOf(visitParts);
@@ -60,7 +67,8 @@ export class Pipe {
   }
 
   inPipeline({ commands }: Pipeline, source: string, visit: (node: CommandNode) => void): void {
-    const { isPrinted, mayShowSecrets, upstream, first, input } = this;
+    const { isPrinted, mayShowSecrets, upstream, first } = this;
+    let { input } = this;
     const lastSink = commands.findLastIndex((command) => !passesOn(command));
     const lastSelection = commands.findLastIndex(selectsNoSecrets);
     for (const [at, command] of commands.entries()) {
@@ -69,7 +77,12 @@ export class Pipe {
       this.first = at === 0 ? first : commands[0];
       this.upstream = at === 0 ? upstream : source.slice(commands[0]?.pos, command.pos);
       if (at === commands.length - 1) visit(command);
-      else this.input = this.outputOf(() => visit(command));
+      else {
+        const output = this.outputOf(() => visit(command));
+        // The first command reads the input of the whole pipeline.
+        if (at === 0) input = this.input;
+        this.input = output;
+      }
     }
     Object.assign(this, { isPrinted, mayShowSecrets, upstream, first, input });
   }

@@ -21,14 +21,13 @@ import {
 import { ActionList, SUMMARY_DIGEST, summaryOf, tooDeep } from '../hooks/actions.js';
 import { commandFacts } from '../hooks/command-facts.js';
 import { type Facts, withoutDefaults } from '../hooks/facts.js';
-import type { Content } from '../hooks/file-changes.js';
 import type { Text } from '../hooks/files.js';
 import { subcommandGroups, subcommandsOf } from '../hooks/subcommands.js';
 import { requireTracked } from '../hooks/too-many.js';
 import { insideWrapper } from '../targets/environment.js';
 import { inBranches } from './changes/branch-visitor.js';
 import { addToEach, printedBy } from './changes/bulk.js';
-import { addChangesOf } from './changes/commands.js';
+import { addChangesOf, type Input } from './changes/commands.js';
 import { readCmd } from './cmd.js';
 import { addFilesOf, addIfPath, deletionOf } from './files.js';
 import type { Inner, Language } from './inner.js';
@@ -403,18 +402,18 @@ export class Script {
   }
 
   /** Returns what is known to be in a command's standard input. */
-  private inputContentOf(outer: Outer): Content {
+  private inputContentOf(outer: Outer): Input {
     const { files, flow, pipe } = this.state;
     const read = outer.redirects.flatMap((one) =>
       one.type === 'Redirect' && one.operator === '<' && one.target
         ? valuesOf(one.target, flow)
         : [],
     );
-    return [
-      ...pipe.input,
+    const own = [
       ...read.flatMap((file) => files.changes.contentOf(file)),
       ...this.inputsOf(outer).map(({ value }) => ({ text: value })),
     ];
+    return { take: () => [...pipe.takeInput(), ...own.splice(0)] };
   }
 
   /** Reads a nested script, and returns its summarized source. */

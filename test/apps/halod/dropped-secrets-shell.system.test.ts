@@ -248,3 +248,12 @@ t.test('downloads and forced copies replace their file', async (t) => {
     'vercel env pull --environment production .env.prod',
   );
 });
+
+t.test('the input of a pipe is read only once', async (t) => {
+  const project = new SecretProject(t);
+  for (const stage of ['cat - -', 'sed s/=1/=2/ - -', '{ cat; cat; }', '{ cat | cat; cat; }']) {
+    const stages = ` | ${stage}`.repeat(18);
+    await project.expect(t, REWRITE, `echo a${stages} > app.conf`);
+    await project.expect(t, 'nothing', `cat app.conf${stages} | sponge app.conf`);
+  }
+});

@@ -8,20 +8,26 @@ import { addCopies, COPIERS, plainCopyOf } from './copies.js';
 import { filterOf } from './filters.js';
 import { outputFilesOf } from './output-files.js';
 
+/** A command's standard input. What one reader has taken is gone for the next. */
+export interface Input {
+  take(): Content;
+}
+
 /** Records the command's changes. Returns what it outputs, given its standard `input`. */
 export function addChangesOf(
   program: string,
   args: readonly Text[],
   changes: FileChanges,
-  input: Content,
+  input: Input,
 ): Content {
   if (program === 'echo' || program === 'printf') return args.map(({ value }) => ({ text: value }));
   if (program === 'yes') return [{ text: args[0]?.value ?? 'y' }];
-  if (program === 'tee' || program === 'sponge') return addTee(program, args, changes, input);
+  if (program === 'tee' || program === 'sponge')
+    return addTee(program, args, changes, input.take());
   const deletion = deletionOf(program, args);
   const copy = plainCopyOf(program, args);
-  if (copy !== undefined) addCopies(...copy, changes, input);
-  else if (COPIERS.has(program)) addCopies(program, args, changes, input);
+  if (copy !== undefined) addCopies(...copy, changes, input.take());
+  else if (COPIERS.has(program)) addCopies(program, args, changes, input.take());
   else if (program === 'find') addFindChanges(args, changes);
   else if (program === 'mkdir') addFolders(args, changes);
   else if (program === 'truncate') addTruncation(args, changes);
@@ -40,15 +46,16 @@ function addFilter(
   program: string,
   args: readonly Text[],
   changes: FileChanges,
-  input: Content,
+  input: Input,
 ): Content {
   const filter = filterOf(program, args);
   if (filter?.edit !== undefined && filter.backup !== undefined) {
     for (const file of filter.files) changes.edit(file, filter.edit, filter.backup);
     return [];
   }
-  const contentOf = (file: Text): Content => (file.value === '-' ? input : changes.contentOf(file));
-  const read = filter?.files.length === 0 ? input : (filter?.files.flatMap(contentOf) ?? []);
+  const contentOf = (file: Text): Content =>
+    file.value === '-' ? input.take() : changes.contentOf(file);
+  const read = filter?.files.length === 0 ? input.take() : (filter?.files.flatMap(contentOf) ?? []);
   const output = filter?.edit === undefined ? read : [{ input: read, edit: filter.edit }];
   for (const file of outputFilesOf(program, args)) changes.replace(file, output);
   return output;
