@@ -138,7 +138,7 @@ t.test('further edits that keep the secret pass', async (t) => {
   await project.expect(
     t,
     REWRITE,
-    String.raw`sed -i "$action" app.conf
+    `sed -i "$action" app.conf
     tr -d _ < app.conf > t && mv t app.conf
     tr a-z A-Z < app.conf > t && mv t app.conf
     tr -cd 0-9 < app.conf > t && mv t app.conf
