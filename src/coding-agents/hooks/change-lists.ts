@@ -4,7 +4,7 @@
  * original, the script gets a further list without the branch, which is checked on its own.
  */
 import { posix } from 'node:path';
-import type { Content, FileChange } from './file-changes.js';
+import type { ChangeSink, Condition, Content, FileChange } from './file-changes.js';
 import { isWithin } from './places.js';
 
 /** The most lists of one script, because each is played through. */
@@ -12,21 +12,13 @@ const LISTS_MAX = 8;
 /** The most recent backups that each step is compared with. */
 const BACKUPS_MAX = 256;
 
-/** What a test of a file tells about its branch. The paths are absolute. */
-export interface Condition {
-  /** The branch runs only if these files are missing, so it cannot change what they hold. */
-  readonly intact?: readonly string[];
-  /** The test holds for these paths, so a backup from or to one of them is made. */
-  readonly certain?: readonly string[];
-}
-
 interface Branch extends Condition {
   /** The range of its steps in the first list. */
   readonly start: number;
   end?: number;
 }
 
-export class ChangeLists {
+export class ChangeLists implements ChangeSink {
   private readonly steps: FileChange[];
   private readonly others: FileChange[][] = [];
   private readonly open: Branch[] = [];

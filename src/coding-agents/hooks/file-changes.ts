@@ -5,7 +5,6 @@
  * A content lists only what is known to be in it. So the output of an unknown program is empty, and
  * a file that gets such output has lost everything.
  */
-import { ChangeLists } from './change-lists.js';
 import type { Text } from './text.js';
 
 /** The kinds of uncommitted work. `modified` excludes what is staged, and `tracked` includes it. */
@@ -79,20 +78,30 @@ export type FileChange =
   | (ChangedPath & { readonly kind: 'folder' })
   | Discard;
 
-export class FileChanges {
-  /** Undefined if nothing is recorded. */
-  readonly lists: ChangeLists | undefined;
+/** What a test of a file tells about its branch. The paths are absolute. */
+export interface Condition {
+  /** The branch runs only if these files are missing, so it cannot change what they hold. */
+  readonly intact?: readonly string[];
+  /** The test holds for these paths, so a backup from or to one of them is made. */
+  readonly certain?: readonly string[];
+}
 
+export interface ChangeSink {
+  add(change: FileChange): void;
+  /** Starts the changes that happen only under a condition. Branches can nest. */
+  enterBranch(condition: Condition): void;
+  leaveBranch(): void;
+}
+
+export class FileChanges {
   /**
-   * `newList` returns a list that gets the changes. Without it, nothing is recorded. `pathsOf`
-   * returns every path that a text can name.
+   * `lists` gets the changes. Without it, nothing is recorded. `pathsOf` returns every path that a
+   * text can name.
    */
   constructor(
-    newList: (() => FileChange[]) | undefined,
+    readonly lists: ChangeSink | undefined,
     private readonly pathsOf: (text: Text) => ChangedPath[],
-  ) {
-    this.lists = newList && new ChangeLists(newList);
-  }
+  ) {}
 
   get isRecording(): boolean {
     return this.lists !== undefined;

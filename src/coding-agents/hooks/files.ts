@@ -9,6 +9,7 @@
 
 import { posix } from 'node:path';
 import { type ActionList, PATH_LENGTH_MAX, UnusableCall } from './actions.js';
+import { ChangeLists } from './change-lists.js';
 import { DevicePaths } from './device-paths.js';
 import { type AccessFacts, type PathFacts, type Place, withoutDefaults } from './facts.js';
 import { type ChangedPath, FileChanges } from './file-changes.js';
@@ -84,7 +85,8 @@ export class Files {
     const { home, directory, projects = [directory], temporary } = workspace;
     this.paths = new DevicePaths(workspace);
     this.plugins = new PluginWrites(workspace);
-    this.changes = new FileChanges(workspace.newChangeList, (text) => this.changedPaths(text));
+    const lists = workspace.newChangeList && new ChangeLists(workspace.newChangeList);
+    this.changes = new FileChanges(lists, (text) => this.changedPaths(text));
     this.directories = byPath([{ value: this.paths.spelled(directory), computed: false }]);
     this.current = this.directories;
     const spellings = (paths: readonly (string | undefined)[]): string[] =>

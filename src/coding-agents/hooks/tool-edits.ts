@@ -38,7 +38,7 @@ export function patchEditOf(section: string): TextEdit {
   };
 }
 
-/** A tool that has these fields usually replaces every match, and some take a regular expression. */
+/** A tool with these fields usually replaces every match, and some take a regular expression. */
 function searchEditOf(input: JsonObject): TextEdit | undefined {
   const searched = input['search'] ?? input['find'];
   const replacement = input['replace'] ?? input['replacement'];

@@ -1,6 +1,6 @@
 /** Marks where each branch of a script starts and ends among the recorded changes. */
 import type { SyntaxNode } from 'unbash';
-import type { Condition } from '../../hooks/change-lists.js';
+import type { Condition } from '../../hooks/file-changes.js';
 import type { Files } from '../../hooks/files.js';
 import { known, type Variables } from '../variables.js';
 import { branchesOf, type FileTest } from './branches.js';

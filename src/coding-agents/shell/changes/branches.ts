@@ -38,7 +38,8 @@ function branchesOfList({ commands, operators }: AndOr, source: string): Branch[
   let last: SyntaxNode | undefined;
   // The list is read backward, because a branch after `&&` lasts until the next `||`.
   for (const [at, operator] of [...operators.entries()].reverse()) {
-    const [before, first] = [commands[at], commands[at + 1]];
+    const before = commands[at];
+    const first = commands[at + 1];
     if (before === undefined || first === undefined) continue;
     const clause = textOf(before, source);
     const test = fileTestOf(clause, operator === '&&');

@@ -2,6 +2,7 @@
  * Removes the values at given paths from JSON or YAML. YAML is read by its indentation, because the
  * hook would otherwise have to load a parser for every call.
  */
+import { fromJson } from '#runtime/json.js';
 
 /** Stands for every key or index. */
 export const ANY = Symbol('any');
@@ -21,7 +22,7 @@ const LINE = /^((?:\s|-(?=\s|$))*)(?:("[^"]*"|'[^']*'|[^\s"'#[{][^:]*):(?=\s|$))
 export function withoutPaths(text: string, paths: readonly KeyPath[]): string {
   if (paths.length === 0) return text;
   if (!/^\s*[[{]/.test(text)) return withoutLines(text, paths);
-  return JSON.stringify(paths.reduce(withoutValue, JSON.parse(text)), undefined, 2);
+  return JSON.stringify(paths.reduce(withoutValue, fromJson(text)), undefined, 2);
 }
 
 function withoutValue(value: unknown, [step, ...rest]: KeyPath): unknown {
