@@ -31,6 +31,13 @@ export interface NameFilter {
   readonly except?: readonly string[];
 }
 
+export interface EditOptions {
+  readonly edit: TextEdit;
+  readonly backup: string;
+  /** Set if the edit applies to the files below a folder. */
+  readonly tree?: NameFilter | undefined;
+}
+
 export interface DeleteOptions extends NameFilter {
   readonly isTree: boolean;
 }
@@ -72,7 +79,7 @@ export interface ChangedPath {
 
 export type FileChange =
   | (ChangedPath & { readonly kind: 'replace' | 'append'; readonly content: Content })
-  | (ChangedPath & { readonly kind: 'edit'; readonly edit: TextEdit; readonly backup: string })
+  | (ChangedPath & EditOptions & { readonly kind: 'edit' })
   | (ChangedPath & DeleteOptions & { readonly kind: 'delete'; readonly followsLink: boolean })
   | (ChangedPath & CopyOptions & { readonly kind: 'copy'; readonly source: ChangedPath })
   | (ChangedPath & { readonly kind: 'folder' })
@@ -122,8 +129,9 @@ export class FileChanges {
   }
 
   /** Records an edit in place. `backup` is the suffix of a copy that keeps the earlier content. */
-  edit(file: Text, edit: TextEdit, backup = ''): void {
-    for (const target of this.targetsOf(file)) this.add({ kind: 'edit', edit, backup, ...target });
+  edit(file: Text, edit: TextEdit, backup = '', tree?: NameFilter): void {
+    for (const target of this.targetsOf(file))
+      this.add({ kind: 'edit', edit, backup, tree, ...target });
   }
 
   delete(file: Text, options: DeleteOptions): void {

@@ -6,10 +6,14 @@
 import type { Command, CommandNode, Pipeline, Redirected } from 'unbash';
 import type { Content, ContentPart } from '../hooks/file-changes.js';
 import type { Text } from '../hooks/files.js';
+import type { Lister } from './changes/bulk.js';
 import { foundPaths } from './files.js';
 import { isRedirected, passesOn, selectsNoSecrets, showsArguments } from './output.js';
 import { unknown } from './variables.js';
 import { type Scope, valuesOf } from './words.js';
+
+/** Matches the rest of a pipeline after its first command, if that passes every line on. */
+const UNFILTERED = /^[\s\\]*\|(?:\s*(?:sort|uniq)\b[^|]*\|)*[\s\\]*$/;
 
 export class Pipe {
   /** Whether the output reaches the model. */
@@ -104,14 +108,21 @@ export class Pipe {
 
   /** The paths that `xargs` reads. */
   paths(scope: Scope): Text {
-    const args = this.findArguments(scope);
-    return unknown('{}', args === undefined ? ['{}'] : foundPaths(args));
+    const lister = this.lister(scope);
+    return unknown('{}', lister?.program === 'find' ? foundPaths(lister.args) : ['{}']);
   }
 
-  /** The arguments of the pipeline's first command, if that is `find`. */
-  findArguments(scope: Scope): Text[] | undefined {
+  /** The pipeline's first command, if that is `find` or `grep`. */
+  lister(scope: Scope): Lister | undefined {
     const { first } = this;
-    if (first?.type !== 'Command' || first.name?.value !== 'find') return undefined;
-    return first.args.flatMap((word) => valuesOf(word, scope));
+    if (first?.type !== 'Command') return undefined;
+    const program = first.name?.value;
+    if (program !== 'find' && program !== 'grep') return undefined;
+    const args = first.args.flatMap((word) => valuesOf(word, scope));
+    return {
+      program,
+      args,
+      isFiltered: !UNFILTERED.test(this.upstream.slice(first.end - first.pos)),
+    };
   }
 }

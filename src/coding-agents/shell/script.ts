@@ -26,7 +26,7 @@ import { subcommandGroups, subcommandsOf } from '../hooks/subcommands.js';
 import { requireTracked } from '../hooks/too-many.js';
 import { insideWrapper } from '../targets/environment.js';
 import { inBranches } from './changes/branch-visitor.js';
-import { addToEach, printedBy } from './changes/bulk.js';
+import { addListedChanges } from './changes/bulk.js';
 import { addChangesOf, type Input } from './changes/commands.js';
 import { readCmd } from './cmd.js';
 import { addFilesOf, addIfPath, deletionOf } from './files.js';
@@ -340,8 +340,8 @@ export class Script {
     if (files.changes.isRecording) {
       const input = this.inputContentOf(outer);
       pipe.output.push(...addChangesOf(program, args, files.changes, input));
-      const search = deletion && pipe.findArguments(flow);
-      if (search !== undefined) addToEach(program, args, printedBy(search), files.changes);
+      const lister = isOpen ? pipe.lister(flow) : undefined;
+      if (lister !== undefined) addListedChanges(program, args, lister, files.changes);
     }
     if (program === 'cd' || program === 'pushd') {
       const operand = args.find(({ value }) => !/^-./.test(value)) ?? known(flow.workspace.home);

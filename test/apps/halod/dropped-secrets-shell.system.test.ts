@@ -257,3 +257,20 @@ t.test('the input of a pipe is read only once', async (t) => {
     await project.expect(t, 'nothing', `cat app.conf${stages} | sponge app.conf`);
   }
 });
+
+t.test('an edit applies to the files that find or grep lists in one folder', async (t) => {
+  const project = new SecretProject(t);
+  await project.expect(
+    t,
+    REWRITE,
+    `find . -maxdepth 1 -name '*.conf' -exec perl -pi -e 's/TOKEN.*//' {} +
+    find . -maxdepth 1 -type f | xargs sed -i '/TOKEN/d'
+    grep -l TOKEN *.conf | xargs sed -i 's/TOKEN=.*/TOKEN=x/'`,
+  );
+  await project.expect(
+    t,
+    'nothing',
+    `find . -maxdepth 1 -type f ! -name app.conf -exec sed -i '/TOKEN/d' {} +
+    grep -l oldName *.conf | xargs sed -i 'N;d'`,
+  );
+});

@@ -50,7 +50,9 @@ function addFilter(
 ): Content {
   const filter = filterOf(program, args);
   if (filter?.edit !== undefined && filter.backup !== undefined) {
-    for (const file of filter.files) changes.edit(file, filter.edit, filter.backup);
+    // `addFindChanges` covers the `{}` of `find` here too.
+    const files = filter.files.filter(({ value }) => value !== '{}');
+    for (const file of files) changes.edit(file, filter.edit, filter.backup);
     return [];
   }
   const contentOf = (file: Text): Content =>

@@ -21,6 +21,8 @@ export interface Selection {
   readonly path: Text;
   /** Set if the files below `path` are meant. */
   readonly tree?: NameFilter | undefined;
+  /** Set if only the files whose text passes this test are meant. */
+  readonly matches?: (text: string) => boolean;
   /** What `find` selects are folders only. */
   readonly isFolders?: boolean;
   /** What `find` selects are regular files only. */
