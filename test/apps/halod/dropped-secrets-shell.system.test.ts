@@ -274,3 +274,15 @@ t.test('an edit applies to the files that find or grep lists in one folder', asy
     grep -l oldName *.conf | xargs sed -i 'N;d'`,
   );
 });
+
+t.test('a backup counts if its program creates the missing folder', async (t) => {
+  const project = new SecretProject(t);
+  await project.expect(
+    t,
+    'nothing',
+    `install -D app.conf saved/b; echo > app.conf
+    install -Dt saved app.conf; echo > app.conf
+    rsync -a app.conf saved/; echo > app.conf`,
+  );
+  await project.expect(t, REWRITE, 'install app.conf saved/b; echo > app.conf');
+});

@@ -63,10 +63,12 @@ export function addCopies(
   const options = {
     except,
     moves: program === 'mv',
+    createsFolder: given.has(program === 'install' ? '-D' : '--mkpath'),
     keepsTarget: keepsTarget(program, given, isLink, input) || variesByMatch(target),
     replacesLink: isLink || (program !== 'cp' && program !== 'scp'),
   };
   if (isLink && options.keepsTarget) return;
+  if (isIntoFolder && (isSync || options.createsFolder)) changes.createFolder(target);
   const deletes = isSync && deletionOf(program, args) !== undefined;
   for (const source of sources) {
     // These forms copy what is in a folder, without the folder itself.
