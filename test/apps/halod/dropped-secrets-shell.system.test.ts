@@ -286,3 +286,33 @@ t.test('a backup counts if its program creates the missing folder', async (t) =>
   );
   await project.expect(t, REWRITE, 'install app.conf saved/b; echo > app.conf');
 });
+
+t.test('an edit applies to the files that find or grep lists in a tree', async (t) => {
+  const project = new SecretProject(t);
+  await project.expect(
+    t,
+    REWRITE,
+    String.raw`find . -name app.conf -exec sed -i '/TOKEN/d' {} +
+    find . -name app.conf -exec sed -i '/TOKEN/d' {} \;
+    find . -name '*.conf' | xargs sed -i '/TOKEN/d'
+    find . -name '*.conf' | sort | xargs -I{} sed -i '' '/TOKEN/d' {}
+    grep -rl TOKEN . | xargs sed -i 's/TOKEN=.*/TOKEN=x/'`,
+  );
+  await project.expect(
+    t,
+    'nothing',
+    `find . -type f -exec sed -i 's/oldName/newName/' {} +
+    find . -name '*.conf' -exec sed -i.bak '/TOKEN/d' {} +
+    find . -name '*.conf' -exec sed '/TOKEN/d' {} +
+    find . -type f ! -name app.conf -exec sed -i '/TOKEN/d' {} +
+    find . -type f | grep fixtures | xargs sed -i '/TOKEN/d'
+    grep -rl PORT . | xargs sed -i 's/PORT/HTTP_PORT/'
+    grep -rl oldName . | xargs sed -i 'N;d'
+    grep -rl "$old" . | xargs sed -i "s/$old/$new/"
+    grep -rl --include='*.txt' TOKEN . | xargs sed -i '/TOKEN/d'
+    grep -rl --exclude=app.conf TOKEN . | xargs sed -i '/TOKEN/d'`,
+  );
+  project.writeSecret('local/deep/s.conf');
+  const deep = "grep -rl TOKEN local | xargs sed -i '/TOKEN/d'";
+  await project.expect(t, 'rewrite local/deep/s.conf', deep);
+});

@@ -72,7 +72,13 @@ export class PlannedFiles {
   private write(change: Step<'replace' | 'append' | 'edit'>): void {
     const { isTemporary } = change;
     const added = change.kind === 'edit' ? [] : this.resolved(change.content);
-    for (const path of this.matching(change.path).map((one) => this.followed(one))) {
+    const tree = change.kind === 'edit' ? change.tree : undefined;
+    const paths = this.matching(change.path)
+      .map((one) => this.followed(one))
+      .flatMap((one) =>
+        tree && isDirectory(one) ? this.filesBelow(one, tree, !isTemporary) : one,
+      );
+    for (const path of paths) {
       const before = this.sourcesOf(path);
       if (change.kind === 'edit') {
         if (change.backup) this.set(path + change.backup, { sources: before, isTemporary });
