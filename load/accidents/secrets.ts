@@ -6,7 +6,8 @@
  */
 import { lstatSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { SecretWatch } from '#apps/gateway/findings/secret-watch.js';
+import { CleanTexts } from '#apps/gateway/findings/clean-texts.js';
+import { scanBody } from '#apps/gateway/findings/scan-body.js';
 import { JsonObject } from '#apps/gateway/http/json-object.js';
 import { findCredentials } from '#secrets/credentials.js';
 import { requestTails } from '../data/conversation.js';
@@ -21,12 +22,10 @@ function microsecondsPerCall(): { first: number; later: number } {
   const bodies = requestTails({ messages: 161, screenshots: 0 }).map(
     (tail) => new JsonObject(Buffer.concat([head, tail])),
   );
-  const watch = new SecretWatch();
+  const caches = Array.from({ length: SESSIONS }, () => new CleanTexts());
   const [first = 0, ...later] = bodies.map((body) => {
     const start = process.cpuUsage();
-    for (let session = 0; session < SESSIONS; session += 1) {
-      watch.scan(`${session}`, body, {});
-    }
+    for (const cache of caches) scanBody(body, { locate: cache.locator() });
     const { user, system } = process.cpuUsage(start);
     return (user + system) / SESSIONS;
   });

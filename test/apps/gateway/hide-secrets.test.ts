@@ -3,13 +3,14 @@
 import { generateKeyPairSync } from 'node:crypto';
 import * as fc from 'fast-check';
 import t from 'tap';
+import { CleanTexts } from '#apps/gateway/findings/clean-texts.js';
 import { scanBody } from '#apps/gateway/findings/scan-body.js';
 import { JsonObject } from '#apps/gateway/http/json-object.js';
 import { secretCorpus } from '#load/data/secret-corpus.js';
 import type { OwnFormat } from '#secrets/own-formats.js';
 import { gitHubToken, randomText } from '../../fixtures/generated-secrets.js';
 import { matches } from '../../fixtures/match.js';
-import { brieflyHidden, HIDING, hidden, hide, PLACEHOLDER } from './fixtures/hiding.js';
+import { brieflyHidden, HIDING, hidden, hide, locate, PLACEHOLDER } from './fixtures/hiding.js';
 
 const TOKEN = gitHubToken('hidden');
 const HIDDEN = hidden(TOKEN);
@@ -113,7 +114,7 @@ t.test('a template in a URL stays, and so does the name of a company’s variabl
   const format = { name: 'key', prefix: 'KEY=', alphabet: 'hex', minLength: 16, maxLength: 64 };
   const textWith = (key: string) => `A_KEY=${key}\nKEY="${key}"\nKEY=0000000000000000`;
   const input = textWith('9f8e7d6c5b4a39281706');
-  const { bytes } = hide({ input }, { formats: [format as OwnFormat] });
+  const { bytes } = hide({ input }, { locate: new CleanTexts().locator([format as OwnFormat]) });
   t.equal(JSON.parse(`${bytes}`).input, textWith(hidden('9f8e7d6c5b4a39281706')));
 });
 
@@ -130,7 +131,7 @@ t.test('a field is excused only where it identifies an item or opens an MCP serv
 t.test('a request without a secret keeps its buffer', async (t) => {
   for (const request of requestsWith('nothing', TOKEN)) {
     const body = new JsonObject(Buffer.from(JSON.stringify(request)));
-    t.equal(scanBody(body, { hiding: HIDING }).bytes, body.bytes);
+    t.equal(scanBody(body, { locate, hiding: HIDING }).bytes, body.bytes);
   }
 });
 

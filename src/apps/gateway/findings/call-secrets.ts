@@ -20,12 +20,12 @@ import { Rejection } from '../errors.js';
 import type { Buffers } from '../http/request-body.js';
 import type { HookWatch } from '../models/coding-agents/hook-watch.js';
 import type { CallBody } from '../models/request/call-body.js';
+import { CleanTexts } from './clean-texts.js';
 import { FindingReports } from './finding-reports.js';
 import { Fingerprints } from './fingerprints.js';
 import type { FoundSecret } from './found-secret.js';
 import { HidingSessions } from './hiding-sessions.js';
 import { type Hiding, scanBody } from './scan-body.js';
-import { SecretWatch } from './secret-watch.js';
 
 /** The memory of one finding, with its digest and place. */
 const FINDING_BYTES = 512;
@@ -50,7 +50,7 @@ export class GatewaySecrets {
   readonly reports: FindingReports;
   readonly fingerprints: Fingerprints;
   private readonly sessions: HidingSessions;
-  private readonly watch = new SecretWatch();
+  private readonly cleanTexts = new CleanTexts();
 
   constructor(calls: ServerCalls, isUp: () => boolean, clock: Clock) {
     this.reports = new FindingReports(calls, clock);
@@ -74,15 +74,12 @@ export class GatewaySecrets {
     const hiding = hooks.isMissing(caller, session) ? undefined : this.hidingFor(config, pass);
     if (hiding === undefined && !config.secretNotices) return undefined;
     const { parsed } = body;
-    const options = {
-      formats: pass.identified.secretFormats,
+    const { bytes, secrets, scanned, skipped } = scanBody(parsed, {
+      locate: this.cleanTexts.locator(pass.identified.secretFormats),
       isHarmless: (value: string) => this.fingerprints.isHarmless(owner, value),
       skipsUserText: hiding === undefined && !config.scanUserText,
       hiding,
-    };
-    const { bytes, secrets, scanned, skipped } = hiding
-      ? scanBody(parsed, options)
-      : this.watch.scan(`${owner} ${session}`, parsed, options);
+    });
     this.counts.scanned += scanned;
     this.counts.skipped += skipped;
     if (secrets.length === 0) return undefined;

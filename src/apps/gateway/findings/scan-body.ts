@@ -1,6 +1,6 @@
 /**
  * Finds the secrets in the text that a client wrote into a request, and replaces those that the
- * caller's guard protects. Pure. It makes at most three passes, whatever the number of secrets: one
+ * caller's guard protects. It makes at most three passes, whatever the number of secrets: one
  * to recognize them, one to find where they recur, and one to check that none is left.
  *
  * Prompt caches and thinking signatures need each call to repeat the bytes of the previous one. So
@@ -10,17 +10,17 @@
 import { SETTINGS } from '#client/secret-findings.js';
 import { placeholderOf, shortPlaceholderOf } from '#coding-agents/hooks/secret-placeholder.js';
 import { TextSearch } from '#runtime/text/text-search.js';
-import { type LocatedCredential, locateCredentials } from '#secrets/credentials.js';
+import type { LocatedCredential } from '#secrets/credentials.js';
 import { percentDecoded } from '#secrets/encodings.js';
-import type { OwnFormat } from '#secrets/own-formats.js';
 import { Rejection } from '../errors.js';
 import type { JsonObject } from '../http/json-object.js';
 import { type Replacement, type StringEdit, withEditedStrings } from '../http/json-strings.js';
+import type { Locate } from './clean-texts.js';
 import { CALL_FINDINGS_MAX, type FoundSecret, foundSecret } from './found-secret.js';
 import { forEachOutputText, type Input, inputsOf, isToolResult } from './turns.js';
 
 /** The most text scanned in one call, which bounds its time: twice the largest context window. */
-export const TEXT_LENGTH_MAX = 8 * 1024 * 1024;
+const TEXT_LENGTH_MAX = 8 * 1024 * 1024;
 /**
  * How many placeholders in one text explain themselves. The rest are short, to limit its growth.
  */
@@ -36,7 +36,7 @@ const PLACEHOLDERS_MAX = 50_000;
 const KEY_PART_LENGTH = 40;
 
 export interface ScanOptions {
-  readonly formats?: readonly OwnFormat[] | undefined;
+  readonly locate: Locate;
   /** Only secrets in tools' results count. */
   readonly skipsUserText?: boolean | undefined;
   readonly isHarmless?: ((value: string) => boolean) | undefined;
@@ -111,7 +111,7 @@ class BodyScan {
 
   /** The first pass, which is the only one for a request without secrets. */
   recognize(): Pick<ScannedBody, 'scanned' | 'skipped'> {
-    const { formats, skipsUserText } = this.options;
+    const { locate, skipsUserText } = this.options;
     let scanned = 0;
     let skipped = 0;
     for (const [index, input] of this.inputs.entries()) {
@@ -119,7 +119,7 @@ class BodyScan {
       const text = input.text.slice(0, TEXT_LENGTH_MAX - scanned);
       scanned += text.length;
       skipped += input.text.length - text.length;
-      for (const found of locateCredentials(text, formats)) this.note(found, input, index);
+      for (const found of locate(text)) this.note(found, input, index);
     }
     return { scanned, skipped };
   }

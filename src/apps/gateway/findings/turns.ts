@@ -29,13 +29,6 @@ export interface Input extends StringPlace {
 /** What the texts of one message, result or field share. */
 type Origin = Pick<Input, 'source' | 'call'>;
 
-/** The inputs between two outputs of the model. */
-export interface Turn {
-  readonly inputs: Input[];
-  /** The length of all inputs from the conversation's start to this turn's end. */
-  offset: number;
-}
-
 /** A result follows its call closely, so only this many of the latest calls are searched. */
 const CALLS_SEARCHED_MAX = 128;
 /** No secret is shorter, so a list of tiny strings costs no memory. */
@@ -79,20 +72,9 @@ const MODEL_ITEMS: readonly unknown[] = ['reasoning', 'compaction'];
 
 /** Returns all texts in the order of the prompt, and then those of the fields outside it. */
 export function inputsOf(body: JsonObject): Input[] {
-  const conversation = turnsOf(body).flatMap(({ inputs }) => inputs);
-  return [...preambleOf(body), ...conversation, ...settingsOf(body)];
-}
-
-/** Returns the conversation's turns, oldest first. */
-export function turnsOf({ parsed }: JsonObject): Turn[] {
   const reader = new TurnReader();
-  for (const key of CONVERSATION_KEYS) reader.read(parsed, key, 'user');
-  return reader.turns;
-}
-
-/** Returns the texts outside the conversation. */
-export function contextOf(body: JsonObject): Input[] {
-  return [...preambleOf(body), ...settingsOf(body)];
+  for (const key of CONVERSATION_KEYS) reader.read(body.parsed, key, 'user');
+  return [...preambleOf(body), ...reader.inputs, ...settingsOf(body)];
 }
 
 export function isToolResult({ source }: Input): boolean {
@@ -181,14 +163,12 @@ function isExcused(holder: Item, name: string): boolean {
 }
 
 /**
- * Walks the messages of all three APIs alike. An assistant's message or a tool call ends the
- * current turn. Tool calls are kept, to tell where a later result is from.
+ * Walks the messages of all three APIs alike. Tool calls are kept, to tell where a later
+ * result is from.
  */
 class TurnReader {
-  readonly turns: Turn[] = [];
+  readonly inputs: Input[] = [];
   private readonly calls: Item[] = [];
-  private current: Turn | undefined;
-  private offset = 0;
   /** The model's output since the last input. */
   private output: unknown[] = [];
 
@@ -210,7 +190,6 @@ class TurnReader {
         this.add(value, 'output', { source: nameOf(value), call: undefined }, true);
       }
       this.output.push(value);
-      this.current = undefined;
     } else {
       this.addText(holder, key, role);
     }
@@ -218,7 +197,6 @@ class TurnReader {
 
   private readMessage(message: Item): void {
     const { role } = message;
-    if (role === 'assistant') this.current = undefined;
     for (const key in message) {
       if (key === 'tool_calls') this.read(message, key, 'assistant');
       else if (key === 'content') this.read(message, key, role);
@@ -243,21 +221,12 @@ class TurnReader {
   }
 
   private add(holder: object, key: string | number, origin: Origin, isUnchanged: boolean): void {
-    const turn = this.current ?? { inputs: [], offset: 0 };
-    const { inputs } = turn;
-    const countBefore = inputs.length;
-    collect(holder, key, origin, isUnchanged ? 'none' : 'texts', inputs);
-    const first = inputs[countBefore];
-    if (first === undefined) return;
-    if (this.output.length > 0) {
-      first.precedingOutput = this.output;
-      this.output = [];
-    }
-    for (let at = countBefore; at < inputs.length; at += 1)
-      this.offset += inputs[at]?.text.length ?? 0;
-    turn.offset = this.offset;
-    if (this.current === undefined) this.turns.push(turn);
-    this.current = turn;
+    const countBefore = this.inputs.length;
+    collect(holder, key, origin, isUnchanged ? 'none' : 'texts', this.inputs);
+    const first = this.inputs[countBefore];
+    if (first === undefined || this.output.length === 0) return;
+    first.precedingOutput = this.output;
+    this.output = [];
   }
 }
 
