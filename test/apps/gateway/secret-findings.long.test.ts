@@ -12,7 +12,7 @@ import { eventually } from '../../fixtures/programs/halo-server.js';
 import { CLIENTS, isIsolated, runIsolated, Workstation } from './fixtures/workstation.js';
 
 const FURTHER_TURNS = 5;
-const MESSAGE = 'Rotate that GitHub token';
+const MESSAGE = 'A secret (GitHub token) in “cat remotes.txt”';
 const BUSY = /esc to interrupt/i;
 
 if (!isIsolated()) {
