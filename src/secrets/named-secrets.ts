@@ -43,8 +43,8 @@ const RANDOM_KEY = /^(?![\da-f]{8}-|[A-Za-z][a-z]{3,}[-_/]|0[0-7][\dA-Z]{24}$)[\
 const UNQUALIFIED_KEY = /^(?=.*[A-Z])(?=.*[a-z]).{32}/;
 /** A user and a password, as Basic authentication joins them. */
 const USER_AND_PASSWORD = /^[\w.@+-]*:(?!\/\/)(.+)$/;
-/** The ID of a commit or an image, which listings put after the name of a branch or a file. */
-const OBJECT_ID = /^(?:[\da-f]{7,12}|[\da-f]{40})$/;
+const COMMIT_ID_LENGTH = 40;
+const SHORT_ID_LENGTH_MAX = 12;
 /** The characters before a name that starts its line, also after a line number. */
 const LINE_STARTS = ['', '\n', '\t', '\x92', '\u2192'];
 /** A name without words is a part of some random text, which may itself be a secret. */
@@ -77,7 +77,18 @@ function secretAt(
   const name = nameBefore(text, nameEnd);
   const delimiter = text.charAt(nameEnd - name.length - 1);
   const isOwnLine = LINE_STARTS.includes(delimiter) && text.slice(nameEnd, at) === '=';
-  const written = values.read(at, isOwnLine && isUppercase(name) ? OWN_LINE : delimiter);
+  const secretUntil = (end: string) => secretIn(text, nameEnd, name, values.read(at, end));
+  // A line can also be a list of variables, of which only the first value is the secret.
+  return (isOwnLine && isUppercase(name) && secretUntil(OWN_LINE)) || secretUntil(delimiter);
+}
+
+function secretIn(
+  text: string,
+  nameEnd: number,
+  name: string,
+  written: WrittenValue | undefined,
+): LocatedCredential | undefined {
+  const delimiter = text.charAt(nameEnd - name.length - 1);
   if (written === undefined || written.value.length < SECRET_LENGTH_MIN) return undefined;
   const { start, end } = written;
   const separator = text.slice(nameEnd, start);
@@ -109,8 +120,7 @@ function evaluate(written: WrittenValue, place: Place): EvaluatedValue | undefin
   const nameClass = classOf(name);
   const isAssigned = ASSIGNS.test(separator);
   if (nameClass === undefined || (!isAssigned && isCompoundName(name))) return undefined;
-  const isListed = !isAssigned && delimiter !== '-' && /[-./]/.test(delimiter + name);
-  if (isListed && OBJECT_ID.test(written.value)) return undefined;
+  if (!isAssigned && isObjectId(written.value, place)) return undefined;
   const isInQuery = delimiter === '?' || delimiter === '&';
   const plain = isInQuery ? percentDecoded(written.value) : written.value;
   // Some tokens are JSON in base64, and are used in that form.
@@ -125,6 +135,13 @@ function evaluate(written: WrittenValue, place: Place): EvaluatedValue | undefin
   if (mayBeName && !/[!#$%&*?@^]/.test(value)) return undefined;
   // In prose, any word can follow `password` and a space.
   return separator !== ' ' || /[A-Z]/.test(value) ? { value, origin } : undefined;
+}
+
+/** Listings put the ID of a commit or an image after the name of a branch, a file or an image. */
+function isObjectId(value: string, { name, delimiter }: Place): boolean {
+  if (!/^[\da-f]+$/.test(value) || delimiter === '-' || namesPassword(name)) return false;
+  if (value.length === COMMIT_ID_LENGTH) return delimiter === '/';
+  return value.length <= SHORT_ID_LENGTH_MAX && /[-./]/.test(delimiter + name);
 }
 
 function isRandomKey(name: string, value: string): boolean {

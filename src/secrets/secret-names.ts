@@ -76,7 +76,8 @@ export function classOf(name: string): NameClass | undefined {
 
 /** A name with only the word `secret` often holds the name of an object, a type or an algorithm. */
 export function namesPassword(name: string): boolean {
-  return PASSWORD.test(wordsOf(name));
+  const words = wordsOf(name);
+  return PASSWORD.test(words) || /(?:api|app|client|jwt|session|shared)_secret$/.test(words);
 }
 
 /** Whether the name says that its value is no secret, whatever the value looks like. */

@@ -52,7 +52,7 @@ const QUERY_VALUE = bareValueUntil(`${NEXT_PART}|&\\w{1,32}=|\\)`);
 export const OWN_LINE = 'line';
 /** By the character before a name, the value of that name in a list. */
 const LISTED_VALUES = new Map([
-  [OWN_LINE, bareValueUntil(String.raw`</|&&(?:\.?/|[a-z]{2,12}(?!\S))`)],
+  [OWN_LINE, bareValueUntil(String.raw`</|[;,][A-Z][A-Z_]{2,32}=|&&(?:\.?/|[a-z]{2,12}(?!\S))`)],
   ['?', QUERY_VALUE],
   ['&', QUERY_VALUE],
   [';', bareValueUntil(`${NEXT_PART}|;`)],

@@ -1,4 +1,5 @@
 /** Secrets that only their place reveals, and the ordinary text that stands in the same places. */
+import { hash } from 'node:crypto';
 import t from 'tap';
 import { placeholderOf } from '#coding-agents/hooks/secret-placeholder.js';
 import { secretCorpus } from '#load/data/secret-corpus.js';
@@ -183,6 +184,10 @@ t.test('a value is found whole, whatever symbols it has', async (t) => {
     ['DB_PASSWORD=', `${SECRET}&zq=7Yb`],
     ['A=1\nDB_PASSWORD=', `${SECRET}&&7Yb`],
     ['DB_PASSWORD=', `k3j9x2:${SECRET}`],
+    ['DB_PASSWORD=', SECRET, ';DB_HOST=localhost'],
+    ['PWD=', SECRET, ';Database=shop;Uid=sa'],
+    ['git config github.token ', hash('sha1', SECRET)],
+    ['client_secret: ', 'Tundra2046'],
     ['sync_api_token: ', SECRET],
     ['dsn := "shop:', SECRET, '@tcp(db:3306)/shop"'],
   ]) {

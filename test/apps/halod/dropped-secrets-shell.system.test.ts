@@ -316,3 +316,19 @@ t.test('an edit applies to the files that find or grep lists in a tree', async (
   const deep = "grep -rl TOKEN local | xargs sed -i '/TOKEN/d'";
   await project.expect(t, 'rewrite local/deep/s.conf', deep);
 });
+
+t.test('searches and loops in a large project find the secret below its top', async (t) => {
+  const project = new SecretProject(t);
+  for (let at = 0; at < 3_000; at += 1) project.write(`file-${at}.txt`, 'text\n');
+  project.write('apps/web/web.env', `TOKEN=${gitHubToken('web')}\n`);
+  const others = [...'abcdefgh'].map((ending) => `-name '*.${ending}' -o`).join(' ');
+  await project.expect(
+    t,
+    'deletion apps/web/web.env',
+    `find . -type f \\( ${others} -name web.env \\) -delete
+    find . -name web.env -not -path './web.env' -delete`,
+  );
+  const loop = 'for d in apps/*; do cp sample.conf "$d/web.env"; done';
+  await project.expect(t, 'rewrite apps/web/web.env', loop);
+  await project.expect(t, 'nothing', `grep -rlP '(?i)old' apps | xargs sed -i 's/old/new/'`);
+});

@@ -64,7 +64,7 @@ export function addCopies(
     except,
     moves: program === 'mv',
     createsFolder: given.has(program === 'install' ? '-D' : '--mkpath'),
-    keepsTarget: keepsTarget(program, given, isLink, input) || variesByMatch(target),
+    keepsTarget: keepsTarget(program, given, isLink, input) || variesByMatch(target, sources),
     replacesLink: isLink || (program !== 'cp' && program !== 'scp'),
   };
   if (isLink && options.keepsTarget) return;
@@ -107,6 +107,9 @@ function keepsTarget(program: string, given: Arguments, isLink: boolean, input: 
 }
 
 /** Whether each pass of a loop has a target of its own, which one path has to stand for. */
-function variesByMatch(target: Text): boolean {
-  return target.computed && formsOf(target).every(({ value }) => /[*?$`]/.test(value));
+function variesByMatch(target: Text, sources: readonly Text[]): boolean {
+  // One source that goes to each match of a wildcard replaces all of those matches.
+  const hasOneSource = sources.every(({ value, computed }) => !computed && !/[*?]/.test(value));
+  const varying = hasOneSource ? /[$`]/ : /[*?$`]/;
+  return target.computed && formsOf(target).every(({ value }) => varying.test(value));
 }

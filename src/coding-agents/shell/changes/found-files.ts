@@ -74,7 +74,10 @@ function selectionsOf(root: string, tests: readonly Term[]): Selection[] {
   if (!name && valuesOf(/^-i?regex$/).length > 0) return [];
   const except = [
     ...valuesOf(NAME, true),
-    ...valuesOf(PATH, true).flatMap((one) => nameIn(one) ?? []),
+    // A path stands for its last name, which must not exclude every file that was selected.
+    ...valuesOf(PATH, true)
+      .flatMap((one) => nameIn(one) ?? [])
+      .filter((one) => one !== name),
   ];
   const [max = Infinity] = valuesOf(/^-maxdepth$/).map(Number);
   // Wildcards can limit the depth, but cannot leave a name out.

@@ -16,13 +16,22 @@ export function matchingFilesOf(args: readonly Text[]): Selection[] {
   if (patterns.length === 0) patterns.push(...paths.splice(0, 1));
   if (patterns.some(({ computed }) => computed)) return [];
   const matches = (text: string): boolean =>
-    patterns.some(({ value }) => searchOf(value, given).test(text));
+    patterns.some(({ value }) => mayMatch(value, given, text));
   if (!given.has('-r -R --recursive')) return paths.map((path) => ({ path, matches }));
   const namesOf = (options: string): string[] =>
     given.valuesOf(options).map(({ value }) => value.replace(/^\.\/|\/$/g, ''));
   const only = namesOf('--include');
   const tree = { except: namesOf('--exclude --exclude-dir'), ...(only.length > 0 && { only }) };
   return (paths.length > 0 ? paths : [known('.')]).map((path) => ({ path, tree, matches }));
+}
+
+/** A pattern that cannot be translated can match any file, so the edit that follows decides. */
+function mayMatch(pattern: string, given: Arguments, text: string): boolean {
+  try {
+    return searchOf(pattern, given).test(text);
+  } catch {
+    return true;
+  }
 }
 
 function searchOf(pattern: string, given: Arguments): RegExp {

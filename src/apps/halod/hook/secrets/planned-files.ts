@@ -64,7 +64,7 @@ export class PlannedFiles {
   apply(change: FileChange): void {
     if (change.kind === 'discard') this.discard(change);
     else if (change.kind === 'folder') this.addFolder(change.path);
-    else if (change.kind === 'copy') this.copy(change);
+    else if (change.kind === 'copy') this.copyToMatches(change);
     else if (change.kind === 'delete') this.delete(change);
     else this.write(change);
   }
@@ -103,6 +103,13 @@ export class PlannedFiles {
       const isListed = isFolder && !change.isTemporary && !this.trees.isGenerated(path, true);
       for (const file of this.filesBelow(path, change, isListed)) this.set(file, deleted);
     }
+  }
+
+  /** A loop can copy one file to each match of a wildcard. */
+  private copyToMatches(change: Step<'copy'>): void {
+    const isToEach = /[*?]/.test(change.path) && !/[*?]/.test(change.source.path);
+    const matches = isToEach ? this.matching(change.path) : [];
+    for (const path of matches.length > 0 ? matches : [change.path]) this.copy({ ...change, path });
   }
 
   private copy(change: Step<'copy'>): void {

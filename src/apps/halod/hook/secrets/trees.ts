@@ -1,5 +1,5 @@
 /** Lists the files below a directory that can hold a user's secrets, and so skips build output. */
-import { readdirSync } from 'node:fs';
+import { type Dirent, readdirSync } from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';
 import type { NameFilter } from '#coding-agents/hooks/file-changes.js';
 import { isGenerated } from '#coding-agents/hooks/generated.js';
@@ -11,9 +11,13 @@ import type { LocalRepositories } from '../repositories.js';
 
 /** The directory entries that one call may list, which takes some tens of milliseconds. */
 const ENTRIES_MAX = 20_000;
+/** A call can go through the same entries again, as `find` does for each of its names. */
+const VISITS_MAX = 20 * ENTRIES_MAX;
 
 export class Trees {
   private entriesLeft = ENTRIES_MAX;
+  private visitsLeft = VISITS_MAX;
+  private readonly entriesByFolder = new Map<string, Dirent[]>();
   private readonly repositoryByFolder = new Map<string, string | undefined>();
 
   /** `projects` are real paths. */
@@ -30,10 +34,7 @@ export class Trees {
     const files: string[] = [];
     const folders = [{ path: root, isSelected: only === undefined }];
     for (const folder of folders) {
-      if (this.entriesLeft <= 0) break;
-      const entries = look(() => readdirSync(folder.path, { withFileTypes: true })) ?? [];
-      this.entriesLeft -= entries.length;
-      for (const entry of entries.slice(0, ENTRIES_MAX)) {
+      for (const entry of this.entriesOf(folder.path)) {
         const isNamed = (pattern: string): boolean => matchesName(entry.name, pattern);
         if (entry.name === '.git' || except.some(isNamed)) continue;
         const path = join(folder.path, entry.name);
@@ -66,6 +67,19 @@ export class Trees {
 
   repositoryOf(folder: string): string | undefined {
     return this.repositoryByFolder.getOrInsertComputed(folder, repositoryOf);
+  }
+
+  /** Each folder is read once. Beyond the bounds, a folder counts as empty. */
+  private entriesOf(folder: string): Dirent[] {
+    if (this.visitsLeft <= 0) return [];
+    const entries = this.entriesByFolder.getOrInsertComputed(folder, () => {
+      if (this.entriesLeft <= 0) return [];
+      const all = look(() => readdirSync(folder, { withFileTypes: true })) ?? [];
+      this.entriesLeft -= all.length;
+      return all.slice(0, ENTRIES_MAX);
+    });
+    this.visitsLeft -= entries.length;
+    return entries;
   }
 
   /** A folder with a name such as `build` holds source code if Git tracks files in it. */
