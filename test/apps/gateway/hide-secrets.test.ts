@@ -418,6 +418,16 @@ t.test('in any mix of the corpus, no byte outside a secret changes', async (t) =
   t.pass('and the body stays valid JSON');
 });
 
+t.test('a secret that stays between large images is not called hidden', async (t) => {
+  const image = { type: 'image', source: { type: 'base64', data: 'QUJD'.repeat(5_000) } };
+  const secretsWith = (id: string) => {
+    const content = [{ type: 'text', text: TOKEN }, image, { type: 'text', id }, image];
+    return hide({ messages: [{ role: 'user', content }] }).secrets;
+  };
+  matches(t, secretsWith('a'), [{ hidden: true }]);
+  matches(t, secretsWith(TOKEN), [{ hidden: undefined }]);
+});
+
 t.test('a request with more placeholders than any context holds is rejected', async (t) => {
   const withPlaces = (count: number) => ({
     input: `DB_PASSWORD=${PASSWORD}${` ${PASSWORD}`.repeat(count - 1)}`,

@@ -34,6 +34,8 @@ const FOLLOWED_MAX = 2_000;
 const PLACEHOLDERS_MAX = 50_000;
 /** A private key is searched for by a part of its second line, because keys begin alike. */
 const KEY_PART_LENGTH = 40;
+/** A JSON string with an image or a file. It can be most of a body, and shows no secret as text. */
+const ENCODED_DATA = /"(?:data:[\w/.+-]{1,64};base64,)?(?=[A-Za-z\d+/]{8192})[A-Za-z\d+/]*={0,2}"/;
 
 export interface ScanOptions {
   readonly locate: Locate;
@@ -175,9 +177,11 @@ class BodyScan {
   findings(edited: Buffer | undefined): FoundSecret[] {
     const remaining = new Set<Secret>();
     const search = this.search as TextSearch;
-    search.find(edited?.toString('latin1') ?? '', (form) => {
-      for (const secret of this.byForm.get(form) ?? []) remaining.add(secret);
-    });
+    for (const part of edited?.toString('latin1').split(ENCODED_DATA) ?? []) {
+      search.find(part, (form) => {
+        for (const secret of this.byForm.get(form) ?? []) remaining.add(secret);
+      });
+    }
     const isHidden = (secret: Secret): boolean =>
       secret.staysIn === undefined && search.isComplete && !remaining.has(secret);
     const real = [...this.secrets.values()].filter(({ author }) => author !== 'model');
