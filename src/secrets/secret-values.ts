@@ -109,6 +109,7 @@ export function originOf(value: string): Origin | undefined {
 export function isPlainlyRandom(value: string): boolean {
   if (isWebToken(value)) return hasRandomSignature(value);
   if (value.length < RANDOM_LENGTH_MIN || value.length > VALUE_LENGTH_MAX) return false;
+  if (/^(?=.*\d)[A-Za-z\d]{20,}$/.test(value) && originOf(value) === 'random') return true;
   if (!/\d/.test(value) || /^[$<]|[^!-~]|["'`\\]/.test(value) || !looksRandom(value)) return false;
   return !NEVER_SECRET.test(value) && !isIdentifier(value);
 }
