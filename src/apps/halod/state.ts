@@ -251,7 +251,7 @@ export class StateDirectory {
 
   /**
    * When the last of an agent's tokens that declare the guard by content expires, or zero. The
-   * saved token cannot show this, because another session can replace it with an older server's.
+   * saved token cannot show this, because another session can replace it with a weaker one.
    */
   contentGuardUntilMs(agent: string): number {
     return Number(attempt(() => this.read(CONTENT_GUARD + agent))) || 0;

@@ -63,6 +63,7 @@ async function findingsOf(user: string, count: number): Promise<any[]> {
 t.test('each API’s results are scanned, and forwarded unchanged', async (t) => {
   const gateway = await site.gateway(t, { config });
   const plain = await site.gateway(t, { config: { secretNotices: false } });
+  let bytes = 0;
   for (const api of APIS) {
     const { user, credential } = await site.device();
     const outputs = [`fatal: https://${gitHubToken(api)}@github.com`, 'second', 'third'];
@@ -76,8 +77,10 @@ t.test('each API’s results are scanned, and forwarded unchanged', async (t) =>
     const expected = { kind: 'GitHub token', user, tool: 'Bash', session: `session-${api}` };
     const name = api === 'messages' ? 'anthropic' : 'openai';
     matches(t, await findingsOf(user, 1), [{ ...expected, provider: name }], api);
+    // Each of the four calls has the first output. The others are too short to hold a secret.
+    bytes += 4 * outputs[0]!.length;
   }
-  t.ok(gateway.metric(SCANNED, { outcome: 'scanned' }) > 0);
+  t.equal(gateway.metric(SCANNED, { outcome: 'scanned' }), bytes);
   t.equal(plain.metric(SCANNED, { outcome: 'scanned' }), 0, 'nothing without the key');
 });
 
